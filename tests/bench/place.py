@@ -73,7 +73,6 @@ def look(store: dict[str, Any], place: str, sets: int, streams: int) -> None:
     from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.sets import (
         Source,
         choose,
-        documents,
         set_heads,
     )
 
@@ -81,7 +80,7 @@ def look(store: dict[str, Any], place: str, sets: int, streams: int) -> None:
     found = len(set_heads(there, ACCOUNT))
     assert found == sets, found
     if streams:
-        backups = documents(Source(there, ACCOUNT, choose(there, ACCOUNT, "latest"), [])).manifests
+        backups = Source(there, ACCOUNT, choose(there, ACCOUNT, "latest"), []).manifests()
         assert len(backups) == streams, len(backups)
 
 

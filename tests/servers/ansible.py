@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -97,6 +98,8 @@ class ModuleProcess:
             result: dict[str, Any] = json.loads(out)
         except ValueError:
             raise AssertionError(f"exit {self.process.returncode}, no JSON: {out}\n{err}") from None
+        # The staging directory of an object store is gone after the run, so only its own failures may name it.
+        assert not re.search("natsops-place-[0-9a-f]{12}", out) or re.search("free space|Cannot (read|write)", out), out
         return result
 
     def kill(self) -> None:

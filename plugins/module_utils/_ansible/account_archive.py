@@ -20,7 +20,6 @@ from .._backup.continuous.follow import Follow, Followed
 from .._backup.options import BackupOptions
 from .._backup.plan import MOST_MOMENTS
 from .._backup.sets import SetBackup
-from .._base.paths import is_address
 from .._base.text import count, count_of, duration
 from .._base.threads import entered, in_thread
 from .._nats.errors import MissingLibraryError, NatsError, OptionsError
@@ -28,15 +27,15 @@ from .._nats.model import Json
 from .._nats.session import Session
 from .._render import metrics
 from .._repository.errors import BackupError, LockLostError
-from .._repository.local.directory import normal_path, os_errors
-from .._repository.local.wrong_path import account_path, check_backup_path
+from .._repository.local.directory import os_errors
+from .._repository.local.wrong_path import backup_directory
 from .._repository.repository import Repository
 from .argspec import COPIES, CRITICAL, PROGRESS, ArgumentSpec, critical, named, positive
 from .backup_metrics import check_dest, write_samples
 from .module import Context, Outcome
 from .shared.backup import chain_limits
 from .shared.lock import LOCK, lock_streams, under_lock
-from .shared.repository import in_repository
+from .shared.repository import in_repository, parse_address
 from .tuning import share_heap
 
 ARCHIVE = ArgumentSpec(
@@ -79,10 +78,7 @@ async def account_archive(context: Context) -> Outcome:
         check_dest(params["metrics"])
         if not metrics.FOUND:
             raise MissingLibraryError("prometheus-client is not installed", "prometheus-client")
-    path = params["path"]
-    if not is_address(path):
-        path = account_path(normal_path(path))
-        check_backup_path(path, sets=True)
+    path = parse_address(params["path"], backup_directory)
     options = AccountOptions(
         streams=named(params),
         exclude=tuple(params["exclude"]),

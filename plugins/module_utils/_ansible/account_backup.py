@@ -17,9 +17,8 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.errors import BackupError
-from .._repository.local.directory import normal_path
 from .._repository.local.vanished import vanished_json
-from .._repository.local.wrong_path import account_path, check_backup_path
+from .._repository.local.wrong_path import backup_directory
 from .._repository.repository import Repository
 from .._repository.results import StreamResult, all_warnings, result_json, summary_of_failures
 from .._repository.selection import shard_of
@@ -95,8 +94,7 @@ async def account_backup(context: Context) -> Outcome:
 
 def _checked_path(path: str, options: AccountOptions, *, sets: bool) -> str:
     if not is_address(path):
-        path = account_path(normal_path(path)) if sets else normal_path(path)
-        check_backup_path(path, sets=sets)
+        path = backup_directory(path, sets=sets)
     elif not sets:
         raise OptionsError("path is a remote repository, which supports only backup sets. Set sets to true.")
     elif options.shard:

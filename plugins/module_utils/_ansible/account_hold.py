@@ -29,13 +29,14 @@ async def account_hold(context: Context) -> Outcome:
 
 async def _hold(context: Context, session: Session, backup: Newest, record: Record) -> Outcome:
     path, account, placement = backup.path, session.account, placement_of(context.params)
-    known, without = manifests(path, backup.selector.streams)
+    address = record.repository.address_of(path)
+    known, without = manifests(path, address, backup.selector.streams)
     results = await session.run(lambda js: hold(js, path, known, record, placement, check=context.check_mode))
     warnings = tuple(_warning(one) for one in results if one.deleted or one.status == "failed")
     streams = [_held(one) for one in results]
     return Outcome(
         any(one.changed for one in results),
-        {"path": path, "account": account, "streams": streams},
+        {"path": address, "account": account, "streams": streams},
         warnings=(*backup.warnings, *warnings, *without),
         sentence=sentences.hold_sentence(streams),
     )

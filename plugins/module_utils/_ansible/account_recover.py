@@ -33,7 +33,8 @@ async def account_recover(context: Context) -> Outcome:
 
 async def _recover(context: Context, session: Session, backup: Newest, record: Record) -> Outcome:
     path, account, placement = backup.path, session.account, placement_of(context.params)
-    known, without = manifests(path, backup.selector.streams)
+    address = record.repository.address_of(path)
+    known, without = manifests(path, address, backup.selector.streams)
     older, temp_path = backup.before_losses(), context.params["temp_path"] or ""
     recovery = Recovery(
         session, path, known, record, placement, older=older, check=context.check_mode, temp_path=temp_path
@@ -41,7 +42,7 @@ async def _recover(context: Context, session: Session, backup: Newest, record: R
     streams, consumers = await recovery.run(context.params["wait_timeout"])
     acts = {"restored", "would_restore", "released", "moved", "would_move"}
     values: Json = {
-        "path": path,
+        "path": address,
         "account": account,
         "streams": [_values(one) for one in streams],
         "consumers": [dataclasses.asdict(one) for one in consumers],

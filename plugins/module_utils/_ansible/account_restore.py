@@ -110,7 +110,7 @@ async def _restore_account(
     return Outcome(
         changed=any(result.changed for result in results),
         values={
-            "path": path,
+            "path": repository.address_of(path),
             "account": account,
             "streams": [restore_json(result) for result in results],
             "summary": {name: statuses.count(name) for name in names},

@@ -63,6 +63,6 @@ async def _back_up(context: Context, repository: Repository | None) -> Outcome:
         result = await backup_stream(session, params["stream"], path, options, check=context.check_mode)
     if safety and result.changed and not context.check_mode:
         await asyncio.to_thread(safety.save, path)
-    values = result_json(result)
+    values = {**result_json(result), "path": safety.address(path) if safety else result.path}
     values.pop("warnings", None)
     return Outcome(result.changed, values, warnings=result.warnings, sentence=backup_sentence([values], context.took))

@@ -89,8 +89,9 @@ def _open(path: str, options: RestoreOptions, check: bool) -> Backup:
                 error="path_not_backup",
             )
         raise wrong_path_error(path, (STREAM,), "a stream backup")
-    with meter.waiting(f"Verifying backup {path}"):
-        found = inspect(path, options.verify, defer_digest=not check)
+    address = options.repository.address_of(path) if options.repository else path
+    with meter.waiting(f"Verifying backup {address}"):
+        found = inspect(path, options.verify, defer_digest=not check, address=address)
         backup = without_later_damage(found, options.selection.until_ns)
     backup.require_valid()
     return backup

@@ -26,6 +26,7 @@ from .._nats.model import Listing, StreamInfo, is_queue
 from .._nats.session import Session
 from .._nats.unfinished import being_restored
 from .._repository.errors import BackupError, InvalidBackupError, NewerBackupError, PathError
+from .._repository.local import merge_log
 from .._repository.local import set_file as setfile
 from .._repository.local.commit import Committer
 from .._repository.local.directory import (
@@ -85,7 +86,8 @@ class AccountBackup:
         self, session: Session, path: str, options: AccountOptions, *, check: bool, allow_empty: bool = False
     ) -> None:
         self._session = session
-        self._path = path
+        #: The directory with the files, and what results and messages call it.
+        self._path = self._address = path
         self._options = options
         self._check, self._allow_empty = check, allow_empty
         self._stop = False
@@ -153,7 +155,7 @@ class AccountBackup:
         """Raise PathError if the directory has backups of another account."""
         if about and about.account and self._session.account not in ("", about.account):
             raise PathError(
-                f"path {self._path} contains backups of account {about.account}, but the credentials belong to "
+                f"path {self._address} contains backups of account {about.account}, but the credentials belong to "
                 f"account {self._session.account}. Use a separate directory for each account, or correct the "
                 "credentials.",
                 error="path_other_account",
@@ -302,7 +304,7 @@ class AccountBackup:
         """Note names that cannot be directory names, or that the file system of `directory` cannot tell apart."""
         wanted = {name for name in listing.names if self._selected(name)} - set(self._refused)
         self._refused.update(
-            colliding_names(self._path, wanted, directory) if directory else refused_names(self._path, wanted)
+            colliding_names(self._path, wanted, directory) if directory else refused_names(self._address, wanted)
         )
 
     def _with_failures(self, done: list[StreamResult], listing: Listing[StreamInfo]) -> list[StreamResult]:
@@ -322,6 +324,9 @@ class AccountBackup:
         """The directory of a stream's earlier backup."""
         return directory_of(self._path, name)
 
+    def _log(self, name: str) -> merge_log.MergeLog:
+        return merge_log.in_directory(self._place(name))
+
     def _options_for(self, info: StreamInfo) -> BackupOptions:
         options, positions = self._options.stream, self._positions(info)
         if info.config.get("retention", "limits") == "limits" and positions is None:
@@ -335,7 +340,9 @@ class AccountBackup:
         except BackupError as exc:
             return StreamResult(info.name, "skipped", path, reason=exc.message, failure=exc)
         try:
-            return await predict_backup(self._session, info, Target(path, self._backups), self._options_for(info))
+            return await predict_backup(
+                self._session, info, Target(path, self._log(info.name), self._backups), self._options_for(info)
+            )
         except (NatsError, UnreadableError) as exc:
             return failed(info.name, path, exc)
 
@@ -348,7 +355,7 @@ class AccountBackup:
         writer: Worker,
     ) -> StreamResult:
         path, options = self._place(info.name), self._options_for(info)
-        target = Target(path, self._backups, self._glanced.pop(info.name, None))
+        target = Target(path, self._log(info.name), self._backups, self._glanced.pop(info.name, None))
         slot, snapshot_slot = slots.of(info, target.glanced if options.mode == "incremental" else None)
         with committer.expecting() if committer else contextlib.nullcontext():
             async with slot, contextlib.AsyncExitStack() as held:

@@ -57,21 +57,21 @@ async def _window(js: JetStream, manifest: Manifest, info: StreamInfo) -> tuple[
     return range(older.sequence + 1 if older else 1, end.after.sequence if end.after else info.last_seq + 1), end
 
 
-def logged_merges(session: Session, info: StreamInfo, path: str) -> merge_log.Merges:
-    """The merges and restores that made the live stream, from the log of its backup in the directory `path`."""
+def logged_merges(session: Session, info: StreamInfo, log: merge_log.MergeLog) -> merge_log.Merges:
+    """The merges and restores that made the live stream."""
     target = merge_log.target_of(session.js, session.account, info.name)
-    return merge_log.in_effect(merge_log.of_backup(path).read_if_possible(), target, info)
+    return merge_log.in_effect(log.read_if_possible(), target, info)
 
 
-def logged_since(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:
-    """Whether the merge log has a merge of the stream after its backup in the directory `path`."""
-    return any(one.at > time_ns(manifest.started_at) for one in logged_merges(session, info, path))
+def logged_since(session: Session, manifest: Manifest, info: StreamInfo, log: merge_log.MergeLog) -> bool:
+    """Whether the merge log has a merge of the stream after its backup."""
+    return any(one.at > time_ns(manifest.started_at) for one in logged_merges(session, info, log))
 
 
-async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:
+async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, log: merge_log.MergeLog) -> bool:
     """Whether a merge has rewritten the stream since its backup, and kept what that backup has.
 
-    `path`: the directory of the backup. An ordinary stream costs no request and no file access.
+    An ordinary stream costs no request and no file access.
     """
     before, now = (of_backup("", "", one.state, {}) for one in (manifest, info))
     gained = gained_older(now, before, time_ns(manifest.started_at))
@@ -81,7 +81,7 @@ async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, p
     intact = not went_back(manifest, info.state, info.config)
     if noted or not (gained or intact):
         return intact
-    if intact and (gained or logged_since(session, manifest, info, path)):
+    if intact and (gained or logged_since(session, manifest, info, log)):
         return True
     if not gained and not (now.messages and now.first_ts <= before.last_ts < now.last_ts):
         return False
@@ -99,14 +99,14 @@ def is_earlier_state(manifest: Manifest, info: StreamInfo) -> bool:
     return live.messages > 0 and not is_recreated(live, before)
 
 
-async def has_same_history(session: Session, manifest: Manifest, info: StreamInfo, path: str) -> bool:
+async def has_same_history(session: Session, manifest: Manifest, info: StreamInfo, log: merge_log.MergeLog) -> bool:
     """Whether a stream is the one of this backup, or was restored or merged from it."""
     if not manifest.state.messages:  # no stream counts as rolled back from an empty backup
         return manifest.created == info.created or 0 < manifest.state.last_seq <= info.last_seq
     return (
         not went_back(manifest, info.state, info.config)
         or is_earlier_state(manifest, info)
-        or await merged_since(session, manifest, info, path)
+        or await merged_since(session, manifest, info, log)
     )
 
 

@@ -26,6 +26,7 @@ from .._repository.errors import (
     BackupError,
     NewerBackupError,
 )
+from .._repository.local import merge_log
 from .._repository.local.directory import (
     TAILS,
 )
@@ -107,6 +108,7 @@ class Target:
     """Where the previous backup of a stream is, if there is one. `glanced`: what `glance` found there."""
 
     path: str
+    log: merge_log.MergeLog
     previous: PreviousBackups = DIRECTORIES
     glanced: Manifest | None = None
 
@@ -162,7 +164,7 @@ async def plan_backup(
         doubts = (manifest.suspect.sentence(info.name),) if manifest.suspect else ()
         return Unchanged(manifest, (*source.notes, *doubts))
     if manifest is not None:
-        source = await _compared(session, source, manifest, target.path, options)
+        source = await _compared(session, source, manifest, target, options)
     instead = why_full(source, base, reason, options, target.previous)
     if instead or base is None:
         return Full(source, reason, instead, first=base is None)
@@ -185,18 +187,20 @@ async def _inspect(target: Target, stream: str, options: BackupOptions, *, write
     )
 
 
-async def _compared(session: Session, source: Source, before: Manifest, path: str, options: BackupOptions) -> Source:
+async def _compared(
+    session: Session, source: Source, before: Manifest, target: Target, options: BackupOptions
+) -> Source:
     """The stream, with warnings about consumers that went back since its backup `before`.
 
     Raises BackupError if the new backup would replace messages that the stream no longer has.
     """
     name = source.info.name
-    if await merged_since(session, before, source.info, path):
+    if await merged_since(session, before, source.info, target.log):
         return dataclasses.replace(source, merged=True)  # the merge has said which consumers get messages again
     if went_back(before, source.info.state, source.info.config):
         if options.replaces and not options.force:
             raise BackupError(
-                f"Stream {name} was rolled back or recreated: backup {path} contains messages up to sequence "
+                f"Stream {name} was rolled back or recreated: backup {target.path} contains messages up to sequence "
                 f"{before.state.last_seq} that the stream no longer has. The backup was kept. Restore it, or back up "
                 "to another directory. To overwrite it and accept the loss, set force.",
                 error="stream_went_back",
@@ -208,7 +212,7 @@ async def _compared(session: Session, source: Source, before: Manifest, path: st
     ):
         return source  # it has no message that a consumer could get again
     back = consumers_back(before.consumers, source.consumers or ())
-    if back and logged_since(session, before, source.info, path):
+    if back and logged_since(session, before, source.info, target.log):
         return source  # a merge that kept the stream's creation time
     notes = [
         Note(

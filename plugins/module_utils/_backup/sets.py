@@ -12,6 +12,7 @@ import datetime
 import os
 import typing as t
 
+from .._base.files import FileError
 from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.threads import Worker, entered, in_thread
@@ -26,7 +27,6 @@ from .._repository.local import merge_log
 from .._repository.local.directory import Staging
 from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of
 from .._repository.local.sets import (
-    LATEST,
     BackupSet,
     is_set_name,
     set_name,
@@ -65,6 +65,7 @@ class SetBackup(AccountBackup):
     ) -> None:
         options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, replaces=False))
         super().__init__(session, repository.path, options, check=check, allow_empty=allow_empty)
+        self._repository, self._address = repository, repository.address
         self._given_up = given_up
         self._vanished: dict[str, Vanished] = {}
         #: Streams, each with a set whose messages it has although its state alone does not show that.
@@ -93,7 +94,13 @@ class SetBackup(AccountBackup):
         """Back up every selected stream; see `AccountBackup.run`. Raises StoreError too."""
         async with entered(self._writer.turn):
             self._backups = self._writer.previous
+            if not self._writer.unchanged:
+                await in_thread(lambda _stop: self._repository.load_merge_logs())
             results, notes = await self._run()
+            final = (
+                self._repository.address_of(self._newest()) if self._check else os.path.join(self._address, self.set)
+            )
+            results = [dataclasses.replace(r, path=os.path.join(final, r.stream) if r.path else "") for r in results]
             return results, [*notes, *(await self._release(self.about) if self.about else ())]
 
     async def _release(self, about: SetFile) -> list[Note]:
@@ -136,8 +143,6 @@ class SetBackup(AccountBackup):
             elif self._previous is not None:
                 await self._confirm(self._previous, results)
                 self.set = self._previous.name
-            final = os.path.join(self._path, self.set)
-            results = [dataclasses.replace(r, path=os.path.join(final, r.stream) if r.path else "") for r in results]
         self.consistent = self.about is not None and self.about.consistent
         return results, [*notes, *warnings, *(() if self.consistent else self._doubts)]
 
@@ -155,10 +160,9 @@ class SetBackup(AccountBackup):
         if any(manifests[name].state.messages for name in manifests.keys() & {*listing.missing, *listing.offline}):
             return
         for info in listing.items:
-            if info.name in manifests:
-                path = os.path.join(self._path, LATEST, info.name)
-                if await has_same_history(self._session, manifests[info.name], info, path):
-                    return
+            manifest = manifests.get(info.name)
+            if manifest and await has_same_history(self._session, manifest, info, self._log(info.name)):
+                return
         raise claim.refusal
 
     async def _hand_over(self, staged: str) -> None:
@@ -198,6 +202,9 @@ class SetBackup(AccountBackup):
     def _place(self, name: str) -> str:
         return directory_of(self._newest(), name)
 
+    def _log(self, name: str) -> merge_log.MergeLog:
+        return merge_log.of_stream(self._repository.merge_logs, name)
+
     def _newest(self) -> str:
         return self._previous.path if self._previous else self._path
 
@@ -231,13 +238,13 @@ class SetBackup(AccountBackup):
         noted = self._previous.about.vanished.get(stream) if self._previous and self._previous.about else None
         earlier = noted.sets if noted else ()
         info = await self._session.run(lambda js: js.stream_info(stream))
-        recovery = Recovery(manifest, info, logged_merges(self._session, info, path))
+        recovery = Recovery(manifest, info, logged_merges(self._session, info, self._log(stream)))
         if name in earlier or recovery.was_partial:
             find_overlap = live_overlap(self._session)
             return saved and await in_thread(lambda _stop: recovery.is_complete(find_overlap))
         # For a mirror or a sealed stream, the only repair is to replace what it had since the loss.
         replaced = not traits_of(manifest.config).mergeable and any((stream, one) in self._recovered for one in earlier)
-        return replaced or await merged_since(self._session, manifest, info, path)
+        return replaced or await merged_since(self._session, manifest, info, self._log(stream))
 
     def _listed(self, listing: Listing[StreamInfo]) -> dict[str, StreamInfo]:
         existing = self._existing(listing)
@@ -248,7 +255,9 @@ class SetBackup(AccountBackup):
         existing = self._existing(listing)
         kept_before = {name for name, member in self._before().items() if member.digest}
         gone = sorted(kept_before - existing)
-        self._require_streams(existing, f"its latest backup set {self._newest()}", len(gone))
+        self._require_streams(
+            existing, f"its latest backup set {self._repository.address_of(self._newest())}", len(gone)
+        )
         self.changed |= bool(gone)
         live: dict[str, StreamState | None] = dict.fromkeys(existing)
         listed = self._listed(listing)
@@ -261,10 +270,12 @@ class SetBackup(AccountBackup):
         live.update({name: one.state for name, one in new.items()})
         configs = {name: one.config for some in (listed, new) for name, one in some.items()}
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
-        has_logs = exists(os.path.join(self._path, merge_log.DIRECTORY))
+        has_logs = False
+        with contextlib.suppress(FileError):  # as in `read_if_possible`
+            has_logs = bool(merge_log.all_logs(self._repository.merge_logs))
 
         def merges(name: str) -> merge_log.Merges:
-            return logged_merges(self._session, listed[name], self._place(name)) if has_logs and name in listed else ()
+            return logged_merges(self._session, listed[name], self._log(name)) if has_logs and name in listed else ()
 
         sets = self._writer.sets()
         self._vanished = vanished_streams(sets, self._previous, live, given_up, self._recovered, configs, merges)
@@ -323,8 +334,8 @@ class SetBackup(AccountBackup):
                 warnings.append(
                     Note(
                         "repository_damaged",
-                        f"stream {stream}: previous backup {self._place(stream)} is damaged and was not carried over "
-                        f"to the new backup set: {wrong}.",
+                        f"stream {stream}: previous backup {self._repository.address_of(self._place(stream))} is "
+                        f"damaged and was not carried over to the new backup set: {wrong}.",
                         cause="backup_damaged",
                         stream=stream,
                     )

@@ -24,6 +24,7 @@ from .._repository.errors import (
     SnapshotError,
     VerificationError,
 )
+from .._repository.local import merge_log
 from .._repository.local.commit import Committer
 from .._repository.local.directory import (
     Staging,
@@ -59,13 +60,15 @@ async def backup_stream(
         check_memory(session.js, info)
     notes = release_line_notes(session.js, [info], options.critical)
     if check:
-        result = await predict_backup(session, info, Target(path), options)
+        result = await predict_backup(session, info, Target(path, merge_log.of_backup(path)), options)
         return dataclasses.replace(result, warnings=(*result.warnings, *notes))
     # Refuse a wrong directory before the lock is created beside it.
     DIRECTORIES.inspect(path, stream, "none", force=options.force, write=False)
     meter.plan([info.bytes])
     with meter.stream(stream, info.bytes), Staging(path) as staging, Worker() as writer, Worker() as publisher:
-        result = await transfer_if_changed(session, info, Target(path), options, staging, writer)
+        result = await transfer_if_changed(
+            session, info, Target(path, merge_log.of_backup(path)), options, staging, writer
+        )
         if result.changed:
             await Committer(staging, publisher).commit(os.path.join(staging.stage, stream), path)
         return dataclasses.replace(result, warnings=(*result.warnings, *notes))

@@ -262,10 +262,11 @@ def in_chain(file: FileDigest) -> FileDigest:
     return dataclasses.replace(file, name=BASE_JSON) if file.name == BACKUP_JSON else file
 
 
-def load_manifest(directory: str, known: Manifest | None = None) -> Manifest | None:
+def load_manifest(directory: str, known: Manifest | None = None, address: str = "") -> Manifest | None:
     """The manifest in a directory; `None` if it has none. Raises InvalidBackupError and UnreadableError.
 
     `known`: what an earlier call returned. If the file still has the same bytes, they are not parsed again.
+    `address`: what messages call a downloaded backup.
     """
     path = os.path.join(directory, MANIFEST)
     try:
@@ -278,7 +279,7 @@ def load_manifest(directory: str, known: Manifest | None = None) -> Manifest | N
         raise InvalidBackupError(f"{path} cannot be read: {exc.strerror}.", error="manifest_invalid") from None
     if known is not None and vars(known).get(_READ_FROM) == hashlib.sha256(content).digest():
         return known
-    return Manifest.load(content, path)
+    return Manifest.load(content, f"{address}/{MANIFEST}" if address else path)
 
 
 def digest_of(path: str, *, with_crc: bool = False) -> FileDigest:

@@ -18,6 +18,9 @@ from .local.directory import os_errors
 class Records(abc.ABC):
     """Named, non-empty byte strings in folders. Unreadable records raise an error; they never count as absent."""
 
+    #: How a user removes the record at a `location`.
+    removal = "delete the object"
+
     @abc.abstractmethod
     def read(self, folder: str, name: str) -> bytes | None:
         """The content; `None` if there is no such record."""
@@ -45,6 +48,8 @@ class Records(abc.ABC):
 
 class DirectoryRecords(Records):
     """The files `<path>/<folder>/<name>`."""
+
+    removal = "rm"
 
     def __init__(self, path: str) -> None:
         self._path = path

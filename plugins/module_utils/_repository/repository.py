@@ -41,8 +41,8 @@ def never() -> bool:
 class Repository(abc.ABC):
     """Methods block, and raise BackupError or StoreError.
 
-    Checks and restores work on files. So both implementations present their sets below `path`, in the layout of a
-    directory. For an object store, `path` is temporary and has only what `open_set` and `data` have put there.
+    Backups and restores work on files below `path`. For an object store, that is a private staging directory with only
+    what `open_set` and `data` have downloaded. Results and messages name a backup by `address_of`.
     """
 
     #: What results and messages call the repository.
@@ -52,7 +52,16 @@ class Repository(abc.ABC):
     records: Records
     #: Never encrypted, for runs without a key. They must not name streams.
     public_records: Records
+    #: The merge logs among them, for reading. That sends no request: see `load_merge_logs`.
+    merge_logs: Records
     retention: Retention
+
+    def address_of(self, path: str) -> str:
+        """The address of the set or backup whose files are in the directory `path`."""
+        return path
+
+    def load_merge_logs(self) -> None:  # noqa: B027 - a directory reads them when they are needed
+        """Bring `merge_logs` up to date."""
 
     @abc.abstractmethod
     def set_names(self) -> list[str]:

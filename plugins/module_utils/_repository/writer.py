@@ -140,9 +140,6 @@ class SetWriter(abc.ABC):
         """What the run must show before it may write, if other clusters could use the same address."""
         return None
 
-    def refresh_merge_logs(self) -> None:  # noqa: B027 - a directory has the logs themselves
-        """Bring the merge logs below the repository's `path` up to date. A merge leaves it `unchanged`."""
-
     def needs_new_set(self) -> bool:
         """Whether the newest set must be replaced even if no stream has changed."""
         return False

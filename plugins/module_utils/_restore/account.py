@@ -65,6 +65,7 @@ class AccountRestore:
         self._options = options
         self._check = check
         self._downloads = options.downloads or Downloads(options.stream.repository or DirectoryRepository(path))
+        self._address = self._downloads.address_of
         self._stop = False
         self._carried: dict[str, SetMember] = {}
         #: What streams and exclude choose among the backups, once `run` has looked.
@@ -184,7 +185,7 @@ class AccountRestore:
         async with self._ahead:
             if self._stop:
                 reason = "an earlier stream failed and on_error is stop"
-                return RestoreResult(member.name, "skipped", member.path, reason=reason)
+                return RestoreResult(member.name, "skipped", self._address(member.path), reason=reason)
             try:
                 # Outside of the slot: the next streams are checked while one is sent.
                 with meter.stream(member.name, self._sizes[member.name]):
@@ -192,7 +193,7 @@ class AccountRestore:
             except (NatsError, FormatError, OSError) as exc:
                 target.planned.pop(member.name, None)  # it leaves its space to the next streams
                 self._stop = self._options.on_error == "stop"
-                return RestoreResult(member.name, "failed", member.path, reason=str(exc), failure=exc)
+                return RestoreResult(member.name, "failed", self._address(member.path), reason=str(exc), failure=exc)
 
     async def _restore(self, member: Member, target: Target, slots: asyncio.Semaphore) -> RestoreResult:
         async with contextlib.AsyncExitStack() as stack:
@@ -214,7 +215,7 @@ class AccountRestore:
             *target.streams.offline,
         }:
             return None
-        found = inspect(member.path, "none")
+        found = inspect(member.path, "none", address=self._address(member.path))
         backup = dataclasses.replace(found, problems=tuple(one for one in found.problems if one.id != "data_missing"))
         intact = backup.valid and backup.manifest and backup.stream == member.name
         return backup if intact and not why_rewrite(self._session.js, backup, options) else None
@@ -223,15 +224,17 @@ class AccountRestore:
         options = self._options.of(member.name, increments=True)
 
         def look(stop: t.Callable[[], bool]) -> Backup:
-            found = inspect(member.path, options.verify, stop, defer_digest=not self._check)
+            found = inspect(
+                member.path, options.verify, stop, defer_digest=not self._check, address=self._address(member.path)
+            )
             return without_later_damage(found, options.selection.until_ns, stop)
 
         backup = await in_thread(look)
         backup.require_valid()
         if backup.stream != member.name:
             raise InvalidBackupError(
-                f"Directory {member.path} contains a backup of stream {backup.stream}. Rename the directory to match "
-                "the stream, or restore it with jetstream_stream_restore."
+                f"Directory {backup.address} contains a backup of stream {backup.stream}. Rename the directory to "
+                "match the stream, or restore it with jetstream_stream_restore."
             )
         return backup
 
@@ -302,20 +305,21 @@ def find_members(path: str, options: AccountRestoreOptions, downloads: Downloads
     there = {name: os.path.join(path, name) for name in names_in(path) if not name.startswith(".")}
     places = {**listed, **{name: place for name, place in there.items() if is_dir(place)}, **held}
     selector = Selector({*places, *known}, options.streams, options.exclude)
-    if downloads:
-        downloads.require(place for name, place in {**listed, **held}.items() if name in selector)
+    downloads = downloads or Downloads(DirectoryRepository(path))
+    downloads.require(place for name, place in {**listed, **held}.items() if name in selector)
     members, results = [], []
     for name, directory in sorted(places.items()):
         if name not in selector or not is_dir(directory):
             continue
         left_out = None if name in held else _unusable(options, selector, name, directory, described)
         if left_out:
-            results.append(left_out)
+            results.append(dataclasses.replace(left_out, path=downloads.address_of(directory)))
         else:
             members.append(Member(name, directory, *_described_in(directory)))
-    results += _absent(path, selector, {m.name for m in members} | {r.stream for r in results}, described)
+    address = downloads.address_of(path)
+    results += _absent(address, selector, {m.name for m in members} | {r.stream for r in results}, described)
     if not members and not results:
-        raise no_backup_there(path, described)
+        raise no_backup_there(path, address, described)
     return Found(members, results, {**carried, **options.carried}, selector)
 
 

@@ -136,7 +136,7 @@ class Delivery:
                 self._edits = await in_thread(lambda _stop: self._edited(path, snapshot))
         except FormatError as exc:
             raise InvalidBackupError(
-                f"Backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. "
+                f"Backup {backup.address} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. "
                 "Use another backup."
             ) from exc
 

@@ -27,7 +27,7 @@ class Downloads:
     """The backups that a run needs, each named by its directory. `sizes`: of those that have to be downloaded."""
 
     def __init__(self, repository: Repository) -> None:
-        self._repository = repository
+        self._repository, self.address_of = repository, repository.address_of
         self.sizes: dict[str, int] = {}
         self._in_flight: set[str] = set()
         self._turn: asyncio.Condition | None = None

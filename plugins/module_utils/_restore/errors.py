@@ -77,19 +77,20 @@ def selects_messages(selection: Selection) -> bool:
     return bool(selection.subjects or selection.exclude or since)
 
 
-def no_backup_there(path: str, described: SetFile | None) -> PathError:
+def no_backup_there(path: str, address: str, described: SetFile | None) -> PathError:
     """The error if `path` has no backup of a selected stream."""
     there = [entry.name for entry in entries(path) if looks_like_backup(entry.path)]
     if there:
         names = listing(there, 10)
         return PathError(
-            f"{path} contains no backup of a selected stream, only of {names}. Correct the streams or exclude option.",
+            f"{address} contains no backup of a selected stream, only of {names}. Correct the streams or exclude "
+            "option.",
             error="path_not_backup",
         )
     if described is not None and not described.streams:
         return PathError(
-            f"Backup {path} is empty because the account had no streams at backup time ({described.finished_at}). Use "
-            "an earlier backup set.",
+            f"Backup {address} is empty because the account had no streams at backup time ({described.finished_at}). "
+            "Use an earlier backup set.",
             error="nothing_restored",
         )
     return no_account(path)

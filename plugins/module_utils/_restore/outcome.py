@@ -73,7 +73,7 @@ def _resumed(plan: Plan, replaced: ReplacedStream, *, forget: bool) -> Plan:
     note = Note(
         "resumed",
         f"stream {plan.name}: an earlier run deleted the original stream and did not finish. Safety backup "
-        f"{replaced.path} contains its {count(replaced.lost.get('messages', 0), 'message')} up to sequence "
+        f"{replaced.address} contains its {count(replaced.lost.get('messages', 0), 'message')} up to sequence "
         f"{replaced.lost.get('last_seq', 0)}.",
         cause="replace",
         stream=plan.name,
@@ -98,7 +98,7 @@ def _on_conflict(plan: Plan, existing: StreamInfo, options: RestoreOptions) -> P
             f" replace_empty does not apply, because the stream has had messages (last_seq {existing.last_seq})."
         )
         raise ConflictError(
-            f"Stream {plan.name} exists and differs from backup {plan.backup.path}: "
+            f"Stream {plan.name} exists and differs from backup {plan.backup.address}: "
             f"{text}.{not_empty if options.on_conflict == 'replace_empty' else ''} The stream is unchanged. To "
             "restore missing messages and keep the live ones, set on_conflict to merge. To delete the stream and "
             "restore the backup, set on_conflict to replace. Use replace_empty to replace only streams that never "

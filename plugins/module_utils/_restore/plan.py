@@ -131,7 +131,7 @@ async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
     config, notes = checks.supported_config(config, backup.consumers, js, options.drop_unsupported)
     config, relaxed = await possible_config(js, config, job.target.streams)
     notes = [*warnings_of(backup), *notes, *(relaxed_warning(job.name, field) for field in relaxed)]
-    result = RestoreResult(job.name, "unchanged", backup.path, after=config, warnings=tuple(notes), relaxed=relaxed)
+    result = RestoreResult(job.name, "unchanged", backup.address, after=config, warnings=tuple(notes), relaxed=relaxed)
     create = Plan(Action.CREATE, backup, Choice(plain_requests(js, config, backup)), result)
     plan = await _examine(js, job, create, job.listed)
     if plan.changes and job.listed is not None:

@@ -166,7 +166,7 @@ class _FailedReplacement:
             await session.run(lambda _js: create_empty(replaced, empty_one.config, replaced.consumers))
             await replaced.note_end(session.js, safety.PUT_BACK)
             return
-        old = await in_thread(lambda stop: inspect(replaced.path, "quick", stop))
+        old = await in_thread(lambda stop: inspect(replaced.path, "quick", stop, address=replaced.address))
         # A run that resumes a killed one has not seen the old stream.
         seen = replaced.old.config if replaced.old else {}
         options = RestoreOptions(
@@ -233,7 +233,7 @@ class _FailedReplacement:
         messages = count(replaced.lost.get("messages", 0), "message")
         held = f"{messages} up to sequence {replaced.lost.get('last_seq', 0)}"
         if now == PUT_BACK:
-            of = f"to safety backup {replaced.path}" if replaced.path else "to its original empty state"
+            of = f"to safety backup {replaced.address}" if replaced.path else "to its original empty state"
             more = " ".join(self._restored.warnings) if self._restored else ""
             if replaced.storage_back():
                 more = f"It now uses file storage, because this server version cannot restore to memory storage. {more}"
@@ -251,14 +251,14 @@ class _FailedReplacement:
         why = f" Could not roll back: {self._why_not}" if self._why_not and now != NEW else ""
         if not replaced.path:
             return f"{states[now]}.{why} The original stream had {held}. There is no safety backup."
-        address = replaced.directory.address(replaced.path)
-        where, host = f"Its safety backup is {address}", " on this host" if address == replaced.path else ""
+        address, on_host = replaced.address, replaced.address == replaced.path
+        where, host = f"Its safety backup is {address}", " on this host" if on_host else ""
         if replaced.merges:
             return f"{states[now]}.{why} The original stream had {held}. {where}. Run again{host} to restore it."
         # A replacement would delete the messages of the other client.
         on_conflict = "merge" if now == OTHER else "" if now in (MISSING, UNKNOWN) else "replace"
-        login = replaced.session.js.connection.options
+        login, opens = replaced.session.js.connection.options, None if on_host else replaced.options.opens
         command = safety.restore_command(
-            address, login, on_conflict=on_conflict, storage=replaced.storage_back(), opens=replaced.options.opens
+            address, login, on_conflict=on_conflict, storage=replaced.storage_back(), opens=opens
         )
         return f"{states[now]}.{why} The original stream had {held}. {where}. Restore it with: {command}"

@@ -74,7 +74,7 @@ class Run:
                         if self._job.check:
                             # A runbook stops at a refused plan, and publishers would stay blocked.
                             return await self._concluded(
-                                RestoreResult(self._job.name, "skipped", self._job.backup.path, reason=exc.message)
+                                RestoreResult(self._job.name, "skipped", self._job.backup.address, reason=exc.message)
                             )
                         exc.changed = True
                     phase = await self._after(exc)

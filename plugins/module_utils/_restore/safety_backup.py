@@ -97,6 +97,11 @@ class ReplacedStream:
         return self.saved.path if self.saved else ""
 
     @property
+    def address(self) -> str:
+        """What results and messages call it."""
+        return self.directory.address(self.path)
+
+    @property
     def _verb(self) -> str:
         return "merge" if self.merges else "replace" if self.backup else "delete"
 
@@ -143,7 +148,7 @@ class ReplacedStream:
             # pylint does not see that BackupError is an exception.
             raise self._not_replaced(exc) from exc  # pylint: disable=bad-exception-cause
         return {
-            "path": self.directory.directory,
+            "path": self.directory.address(self.directory.directory),
             "messages": info.state.messages,
             "last_seq": info.state.last_seq,
             "bytes": size,
@@ -196,14 +201,14 @@ class ReplacedStream:
         path, options = self.directory.new(), BackupOptions(config=(self.old or info).config, reads_memory=True)
         result = await backup_stream(self.session, self.stream, path, options, check=False)
         self.notes += [note for note in result.warnings if note not in self.notes]
-        found = await in_thread(lambda stop: inspect(path, "digest", stop))
+        found = await in_thread(lambda stop: inspect(path, "digest", stop, address=self.directory.address(path)))
         found.require_valid()
         await to_its_end(lambda _stop: self.directory.save(path))
         return found
 
     def _newest(self) -> Backup | None:
         paths = [one for one in self.directory.paths() if os.path.dirname(one) == self.directory.directory]
-        return inspect(paths[-1], "digest") if paths else None
+        return inspect(paths[-1], "digest", address=self.directory.address(paths[-1])) if paths else None
 
     def _is_current(self, saved: Backup, info: StreamInfo) -> bool:
         manifest = saved.manifest if saved.valid and saved.exact else None
@@ -377,7 +382,7 @@ class ReplacedStream:
         """The result is about the first stream. So a warning names the messages of one that came meanwhile."""
         if self.first is None or not self.lost.get("last_seq"):
             return
-        fate = f"is in safety backup {self.path}" if self.path else "is lost, because safety_backup is false"
+        fate = f"is in safety backup {self.address}" if self.path else "is lost, because safety_backup is false"
         self.notes.append(
             Note(
                 "created_meanwhile",
@@ -449,7 +454,7 @@ class ReplacedStream:
             return {}
         found = inspect(self.path, "none")
         return {
-            "path": self.path,
+            "path": self.address,
             "messages": found.state.messages,
             "last_seq": found.state.last_seq,
             "bytes": found.size

@@ -39,4 +39,4 @@ class SafetyRoot:
 async def fetched(directory: SafetyDirectory, path: str, level: str) -> Backup:
     """A safety backup of an earlier run, inspected at this level."""
     await in_thread(lambda _stop: directory.fetch(path))
-    return await in_thread(lambda stop: inspect(path, level, stop))
+    return await in_thread(lambda stop: inspect(path, level, stop, address=directory.address(path)))

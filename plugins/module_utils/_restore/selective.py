@@ -244,7 +244,7 @@ def _rewritten_from(
             snapshot = open_snapshot(data, stop, backup.known_bytes)
         if not snapshot.knows_deleted:
             raise RestoreError(
-                f"Backup {backup.path} has no index, so deleted messages cannot be identified. Restore the entire "
+                f"Backup {backup.address} has no index, so deleted messages cannot be identified. Restore the entire "
                 "stream under its original name. The server then rebuilds the index.",
                 error="index_unreadable",
             )
@@ -261,7 +261,7 @@ def _rewritten_from(
         return snapshot, renaming.in_old_terms(written, options.selection) if renaming else written
     except FormatError as exc:
         raise InvalidBackupError(
-            f"Backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. Use "
+            f"Backup {backup.address} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. Use "
             "another backup."
         ) from exc
     except UnreadableError:

@@ -91,10 +91,10 @@ async def _after_unfinished_merges(session: Session, job: RestoreJob) -> Restore
     )
     if not left:
         return await _restore(session, job)
-    notes = tuple(_note_on(replaced.stream, one) for one in left)
+    notes = tuple(_note_on(replaced, one) for one in left)
     if check:
         return RestoreResult(
-            replaced.stream, "would_finish", backup.path, reason="its last merge did not finish", warnings=notes
+            replaced.stream, "would_finish", backup.address, reason="its last merge did not finish", warnings=notes
         )
     await require_digest(backup)
     if _is_new_cluster(job) and job.options.on_conflict != "replace":
@@ -127,11 +127,12 @@ async def _restore(session: Session, job: RestoreJob) -> RestoreResult:
         return await run.restore()
 
 
-def _note_on(stream: str, left: safety.Note) -> Note:
+def _note_on(replaced: ReplacedStream, left: safety.Note) -> Note:
+    stream = replaced.stream
     return Note(
         "resumed",
         f"stream {stream} was deleted by a merge that did not finish. This run first restores its "
-        f"{count(left.lost.get('messages', 0), 'message')} from safety backup {left.path}.",
+        f"{count(left.lost.get('messages', 0), 'message')} from safety backup {replaced.directory.address(left.path)}.",
         cause="merge",
         stream=stream,
         messages=left.lost.get("messages"),
@@ -148,7 +149,9 @@ async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream,
     )
     try:
         await in_thread(lambda _stop: replaced.directory.fetch(left.path))
-        backup = await in_thread(lambda stop: inspect(left.path, "quick", stop))
+        backup = await in_thread(
+            lambda stop: inspect(left.path, "quick", stop, address=replaced.directory.address(left.path))
+        )
         if backup.manifest and job.name in job.target.reserved:
             options = dataclasses.replace(options, config=temporary_changes(backup.manifest.site_config))
         own = ReplacedStream(session, backup, options)

@@ -96,16 +96,14 @@ class DrillRun:
             if here is None:
                 done.append(Drill(await in_thread(lambda stop: reader.check(path, "quick", stop)), "invalid"))
             else:
-                local = dataclasses.replace(backup, path=here)
+                local = dataclasses.replace(backup, path=here, origin=path)
                 for moment in (None, *await in_thread(lambda _stop: random_moments(local, moments))):
                     running = await self._connected()
                     # It is verified, restored and read back.
                     with meter.stream(os.path.basename(path), reader.size(path), passes=3):
-                        one = await self._one(here, moment, *running)
-                    named, reason = dataclasses.replace(one.backup, path=path), one.reason.replace(here, path)
-                    done.append(
-                        dataclasses.replace(one, backup=named, reason=reason, seconds={**download, **one.seconds})
-                    )
+                        one = await self._one(local, moment, *running)
+                    named = dataclasses.replace(one.backup, path=path)
+                    done.append(dataclasses.replace(one, backup=named, seconds={**download, **one.seconds}))
         await in_thread(lambda _stop: reader.record_drill(done[0].backup, done[0].record(self.version)))
         return done
 
@@ -133,11 +131,13 @@ class DrillRun:
             options={"jetstream": {"limits": dict(options.limits)}} if options.limits else None,
         )
 
-    async def _one(self, path: str, moment: int | None, session: Session, server: LocalServer) -> Drill:
+    async def _one(self, local: Backup, moment: int | None, session: Session, server: LocalServer) -> Drill:
         seconds: dict[str, float] = {}
         with _timed(seconds, "verify"):
-            moved = functools.partial(meter.moved, os.path.basename(path))
-            backup = await in_thread(lambda stop: inspect(path, self._options.verify, stop, moved))
+            moved = functools.partial(meter.moved, os.path.basename(local.path))
+            backup = await in_thread(
+                lambda stop: inspect(local.path, self._options.verify, stop, moved, address=local.address)
+            )
         drill = Drill(backup, "invalid", seconds=seconds, moment=moment)
         if not backup.valid:
             return drill
@@ -284,8 +284,8 @@ async def whole_backup(backup: Backup, until_ns: int | None, parent: str) -> t.A
     try:
         directory = os.path.join(scratch.path, os.path.basename(backup.path))
         make_directory(directory)
-        await in_thread(lambda stop: merge(Wanted(backup.path, until_ns), directory, stop))
-        yield await in_thread(lambda stop: inspect(directory, "quick", stop))
+        await in_thread(lambda stop: merge(Wanted(backup.path, until_ns, address=backup.address), directory, stop))
+        yield await in_thread(lambda stop: inspect(directory, "quick", stop, address=backup.address))
     finally:
         scratch.remove()
 

@@ -120,7 +120,7 @@ class RepositoryDestination(Destination):
             repository = await in_thread(lambda _stop: stack.enter_context(self._opened(self.place(account))))
             # An earlier disk of this server had other streams. Its set stays.
             done, _notes = await SetBackup(session, repository, options, check=check, given_up=("*",)).run()
-        return [dataclasses.replace(one, path=one.path.replace(repository.path, repository.address)) for one in done]
+        return done
 
 
 def account_name(options: SalvageOptions, directory: str) -> str:

@@ -45,14 +45,14 @@ def backup_account(params: t.Mapping[str, t.Any], streams: t.Sequence[str], decl
     if is_address(path):
         with open_repository(path, params) as repository:
             opened = repository.open_set(set_name or "latest")
+            address = repository.address_of(opened.path)
             for name in (name for name, one in opened.streams.items() if one.digest):
-                if not load_manifest(os.path.join(opened.path, name)):
+                if not load_manifest(os.path.join(opened.path, name), address=f"{address}/{name}"):
                     raise InvalidBackupError(
-                        f"The manifest of stream {name} is missing from {repository.address}/{opened.name}. Use "
-                        "another backup set."
+                        f"The manifest of stream {name} is missing from {address}. Use another backup set."
                     )
             found = _in_folder(opened.path, streams, exclude, declared, has_data=False)
-            return found._replace(where=f"{repository.address}/{opened.name}")
+            return found._replace(where=address)
     folder = account_path(normal_path(path))
     check_account(folder, sets=bool(set_name))
     if looks_like_backup(folder):

@@ -69,16 +69,16 @@ async def read_backup(
     with store_errors():
         if isinstance(source, StreamSource):
             async with source.fetched(repository) as path:
-                await _read(path, options, read, by_set=False)
-            return Found({"path": path})
+                await _read(repository, path, options, read, by_set=False)
+            return Found({"path": repository.address_of(path)})
         one, downloads = AccountRestoreOptions(streams=(stream_of(options.bucket),)), Downloads(repository)
         path, chosen, wanted, moment = await in_thread(lambda _stop: source.open(repository, one))
         place, notes = await in_thread(lambda _stop: _member(path, wanted, downloads, options.bucket))
     async with downloads.fetched(place):
-        await _read(place, options, read, by_set=moment is not None)
+        await _read(repository, place, options, read, by_set=moment is not None)
     named = {"set": os.path.basename(os.path.dirname(place))} if chosen else {}
     later = moment.later.name if moment and moment.later is not moment.chosen else ""
-    return Found({"path": place, **named}, notes, later)
+    return Found({"path": repository.address_of(place), **named}, notes, later)
 
 
 def _stream_backup(path: str) -> str:
@@ -97,8 +97,8 @@ def _member(
         found = find_members(path, wanted, downloads)
     except OptionsError as exc:
         raise OptionsError(
-            f"No backup of bucket {bucket} (stream {stream_of(bucket)}) found in {path}. Check the bucket name, or "
-            "use another backup.",
+            f"No backup of bucket {bucket} (stream {stream_of(bucket)}) found in {downloads.address_of(path)}. Check "
+            "the bucket name, or use another backup.",
             error=exc.error,
         ) from exc
     if not found.members:
@@ -110,11 +110,12 @@ def _member(
     return found.members[0].path, (older_backup(f"bucket {bucket}", stream_of(bucket), old),) if old else ()
 
 
-async def _read(path: str, options: KeyOptions, read: Read, *, by_set: bool) -> None:
+async def _read(repository: Repository, path: str, options: KeyOptions, read: Read, *, by_set: bool) -> None:
     """`by_set`: the sets have shown that this backup is not too young for the moment."""
 
     def work(stop: Stop) -> None:
-        backup = without_later_damage(inspect(path, "quick", stop), options.moment_ns, stop)
+        found = inspect(path, "quick", stop, address=repository.address_of(path))
+        backup = without_later_damage(found, options.moment_ns, stop)
         backup.require_valid()
         _require_bucket(backup, options.bucket)
         if options.moment_ns is not None and not by_set:
@@ -131,7 +132,8 @@ def _require_bucket(backup: Backup, bucket: str) -> None:
     other = backup.stream.removeprefix(stream_of(""))
     what = f"bucket {other}" if other != backup.stream else f"stream {other}, which is not a key-value bucket"
     raise PathError(
-        f"path {backup.path} is a backup of {what}. Specify a backup of bucket {bucket} (stream {stream_of(bucket)}).",
+        f"path {backup.address} is a backup of {what}. Specify a backup of bucket {bucket} (stream "
+        f"{stream_of(bucket)}).",
         error="path_other_stream",
     )
 
@@ -144,7 +146,7 @@ def _require_moment(backup: Backup, moment_ns: int) -> None:
         first = parse_ns(manifest.chain["since"] if manifest.chain else manifest.finished_at)
     if moment_ns < first:
         raise PathError(
-            f"Backup {backup.path} does not cover {format_ns(moment_ns)}: its earliest recovery point is "
+            f"Backup {backup.address} does not cover {format_ns(moment_ns)}: its earliest recovery point is "
             f"{format_ns(first)}. Choose a later time or an older backup.",
             error="set_not_found",
         )

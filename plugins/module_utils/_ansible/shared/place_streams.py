@@ -15,10 +15,9 @@ from ..._cluster.picture.inventory import KnownBackup
 from ..._repository.errors import BackupError
 from ..._repository.local import merge_log
 from ..._repository.local.merge_log import MergeRecord, Merges
-from ..._repository.local.sets import BackupSet
 from ..._repository.remote.layout import SetHead, read_set
 from ..._repository.remote.records import PublicRecords
-from ..._repository.remote.sets import Documents, Source, documents
+from ..._repository.remote.sets import Source
 from ..._store.place import StoreError
 from ..._store.store import Store
 from .inventory import History, of_manifest
@@ -42,25 +41,26 @@ class StoredHistory(History):
 
     def __init__(self, store: Store, directory: str, heads: t.Sequence[SetHead], identities: list[t.Any]) -> None:
         self._store, self._directory, self._heads, self._identities = store, directory, heads, identities
-        about, manifests = self._open(heads[-1].name)
-        super().__init__(account_of(directory), [BackupSet(heads[-1].name, "", about)])
+        source = self._open(heads[-1].name)
+        opened, manifests = source.backup_set, source.manifests()
+        super().__init__(account_of(directory), [opened])
         self._manifests = {heads[-1].name: manifests}
-        self.newest = [of_manifest(manifest, path, self.name) for path, manifest in manifests.items()]
+        self.newest = [of_manifest(one, f"{opened.path}/{stream}", self.name) for stream, one in manifests.items()]
 
-    def _open(self, name: str) -> Documents:
+    def _open(self, name: str) -> Source:
         store, directory = self._store, self._directory
-        return documents(Source(store, directory, read_set(store, directory, name), self._identities))
+        return Source(store, directory, read_set(store, directory, name), self._identities)
 
     def _backup(self, name: str, stream: str, merges: Merges | None = None) -> KnownBackup | None:
         path = f"{self._store.place}/{self._directory}/{name}"
         if name not in self._manifests:
             try:
-                self._manifests[name] = self._open(name).manifests
+                self._manifests[name] = self._open(name).manifests()
             except (StoreError, BackupError) as exc:
                 self._manifests[name] = {}
                 text = f"place: {path} cannot be used: {exc}"
                 self.warnings.append(Note("repository_damaged", text, cause="set_unusable"))
-        manifest = self._manifests[name].get(f"{path}/{stream}")
+        manifest = self._manifests[name].get(stream)
         return of_manifest(manifest, f"{path}/{stream}", self.name, merges) if manifest else None
 
     def merges(self, stream: str) -> list[MergeRecord]:

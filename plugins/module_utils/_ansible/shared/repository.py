@@ -7,14 +7,11 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import typing as t
 
-from ..._base.notes import Note
 from ..._base.paths import is_address
-from ..._base.text import each_text
 from ..._base.threads import in_thread
-from ..._nats.errors import NatsError, OptionsError, WorkError
+from ..._nats.errors import OptionsError
 from ..._repository.local.directory import normal_path
 from ..._repository.local.repository import DirectoryRepository
 from ..._repository.repository import Repository
@@ -49,38 +46,7 @@ def open_repository(address: str, params: Params, *, brief: bool = False) -> t.I
 
 
 async def in_repository(address: str, params: Params, work: t.Callable[[Repository], t.Awaitable[Outcome]]) -> Outcome:
-    """Do a module's `work`. Results and errors name the address, because a temporary `path` is gone by then."""
+    """Do a module's `work` in a repository, which is opened in a thread."""
     with contextlib.ExitStack() as opened:
         repository = await in_thread(lambda _stop: opened.enter_context(open_repository(address, params)))
-        if repository.path == repository.address:
-            return await work(repository)
-
-        def named(text: str) -> str:
-            new = text.replace(repository.path, repository.address)
-            return text.reworded(new) if isinstance(text, Note) else new
-
-        def notes(warnings: t.Iterable[Note]) -> tuple[Note, ...]:
-            return t.cast("tuple[Note, ...]", tuple(map(named, warnings)))
-
-        def renamed(failure: Exception | None) -> Exception | None:
-            if isinstance(failure, NatsError):
-                failure.message = named(failure.message)
-                failure.args = (failure.message,)
-            if isinstance(failure, WorkError):
-                failure.values, failure.warnings = each_text(failure.values, named), notes(failure.warnings)
-            return failure
-
-        try:
-            done = await work(repository)
-        except NatsError as exc:
-            renamed(exc)
-            raise
-    values, warnings = each_text(done.values, named), tuple(map(named, done.warnings))
-    return dataclasses.replace(
-        done,
-        values=values,
-        warnings=warnings,
-        raised=notes(done.raised),
-        sentence=named(done.sentence),
-        failure=renamed(done.failure),
-    )
+        return await work(repository)

@@ -19,7 +19,6 @@ from ..._base.text import listing
 from ..._base.threads import in_thread, to_its_end
 from ..._nats.errors import OptionsError
 from ..._repository.errors import PathError
-from ..._repository.local import merge_log
 from ..._repository.local.as_of import AsOf
 from ..._repository.local.directory import normal_path
 from ..._repository.local.sets import LATEST, BackupSet, holds_sets
@@ -113,7 +112,8 @@ class StreamSource(t.NamedTuple):
             if path not in directory.paths():
                 there = listing([os.path.basename(one) for one in reversed(directory.paths())], 10) or "none"
                 raise PathError(
-                    f"Safety backup {path} does not exist. Available for this stream: {there}.", error="path_not_found"
+                    f"Safety backup {directory.address(path)} does not exist. Available for this stream: {there}.",
+                    error="path_not_found",
                 )
             directory.fetch(path)
             return path
@@ -121,8 +121,8 @@ class StreamSource(t.NamedTuple):
         names = sorted(name for name, one in opened.streams.items() if one.digest)
         if self.stream not in names:
             raise PathError(
-                f"Backup set {opened.path} does not contain stream {self.stream}. Available streams: "
-                f"{listing(names, 20) or 'none'}.",
+                f"Backup set {repository.address}/{opened.name} does not contain stream {self.stream}. Available "
+                f"streams: {listing(names, 20) or 'none'}.",
                 error="path_not_found",
             )
         downloads.require([path := os.path.join(opened.path, self.stream)])
@@ -146,7 +146,7 @@ async def restoring(context: Context, address: str, work: t.Callable[[Repository
     """Do `work` in a repository, while retention deletes no data there."""
 
     async def reading(repository: Repository) -> Outcome:
-        await in_thread(lambda _stop: merge_log.copy_all(repository.public_records, repository.path))
+        await in_thread(lambda _stop: repository.load_merge_logs())
         with contextlib.ExitStack() as marks:
             if not context.check_mode:
                 await to_its_end(lambda _stop: marks.enter_context(repository.reading()))

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-import os
 import time
 import typing as t
 import zlib
@@ -20,10 +19,11 @@ from ..._nats.model import ConsumerInfo, Listing, StreamInfo
 from ..._nats.session import Session
 from ..._repository.checks.compare import MARKER
 from ..._repository.errors import LockedError
+from ..._repository.local import merge_log
 from ..._repository.local.commit import Committer
-from ..._repository.local.directory import DATA_V1, DATA_V2, Staging
+from ..._repository.local.directory import Staging
 from ..._repository.local.set_file import Member, SetFile
-from ..._repository.local.sets import LATEST, BackupSet
+from ..._repository.local.sets import BackupSet
 from ..._repository.manifest import Manifest
 from ..._repository.repository import Repository
 from ..._repository.results import StreamResult
@@ -111,8 +111,8 @@ class Interval(SetBackup):
         if not self._same:
             await in_thread(lambda _stop: self._known.load(self._backups, self._selected))
         tracks = self._known.tracks
-        if not self._same or any(tracks[info.name].is_rewritten(info) for info in listing.items if info.name in tracks):
-            await in_thread(lambda _stop: self._writer.refresh_merge_logs())
+        if any(tracks[info.name].is_rewritten(info) for info in listing.items if info.name in tracks):
+            await in_thread(lambda _stop: self._repository.load_merge_logs())
         # The result of an archive warns only of what has happened, and this is always so.
         return await self._without_kept(listing), tuple(note for note in notes if note.kind != "origin_elsewhere")
 
@@ -174,7 +174,7 @@ class Interval(SetBackup):
         known, there = self._known, listing.names
         about = known.newest.about if known.newest else None
         held = {name for name, member in about.streams.items() if member.digest} if about else set()
-        self._require_streams(there, f"its latest backup set {known.newest.path if known.newest else ''}", len(held))
+        self._require_streams(there, f"its latest backup set {self._address}/{_name(known.newest)}", len(held))
         found = {name: "the stream no longer exists" for name in held - there if self._selected(name)}
         restoring, settled = bool(self._restoring), set[str]()
         for info in listing.items:
@@ -182,7 +182,7 @@ class Interval(SetBackup):
             restoring |= marked
             if info.name in held and self._selected(info.name) and known.track(info.name).went_back(info):
                 manifest = t.cast("Manifest", known.track(info.name).manifest)
-                if await merged_since(self._session, manifest, info, os.path.join(self._path, LATEST, info.name)):
+                if await merged_since(self._session, manifest, info, self._log(info.name)):
                     continue
                 found[info.name] = "the stream was rolled back or recreated"
                 if not marked and is_earlier_state(manifest, info):
@@ -244,7 +244,7 @@ class Interval(SetBackup):
         notes = super()._tidy()
         if (self._same and not self._writer.unchanged) or _name(self._writer.newest()) != _name(self._known.newest):
             # It had the lock until now. What this interval has found out is older than its set.
-            raise LockedError(f"Another run has just written a backup set to {self._path}.")
+            raise LockedError(f"Another run has just written a backup set to {self._address}.")
         return notes
 
     def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
@@ -305,13 +305,9 @@ def continues(before: Manifest | None, after: Manifest | None) -> bool:
     """Whether a backup has every moment of an earlier one: the same full backup, and at least as many increments."""
     if before is None or after is None or after.chain is None:
         return False
-    if _base(before) != _base(after):
+    if merge_log.backup_id(before) != merge_log.backup_id(after):
         return False
     if before.chain is None:
         return before.state.last_seq == int(after.chain["after"])
     same = all(before.chain[key] == after.chain[key] for key in ("after", "since"))
     return same and int(before.chain["moments"]) <= int(after.chain["moments"])
-
-
-def _base(manifest: Manifest) -> str:
-    return next((file.sha256 for file in manifest.files if file.name in (DATA_V1, DATA_V2)), "")

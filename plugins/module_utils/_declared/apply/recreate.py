@@ -155,7 +155,7 @@ async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
         saved = old.saved
         if saved is None or not plan.brings_back:
             await _begin_empty(old, request(plan.wanted))
-            return Applied(None, old.directory.address(old.path), tuple(old.notes))
+            return Applied(None, old.address, tuple(old.notes))
         config = _laid_over(saved.config, plan.wanted, plan.changes)
         options = dataclasses.replace(old.options, on_conflict="replace_empty", config=config)
         result = await restore_stream(session, saved, options, deleted=old)
@@ -280,4 +280,4 @@ async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> Applie
         await old.delete(js, None, None if rules.force else unused, may_reserve=not options.discards)
     await old.reservation.end(js)  # a failure must not pass silently, because no restore follows
     old.directory.release()
-    return Applied(None, old.directory.address(old.path), tuple(old.notes))
+    return Applied(None, old.address, tuple(old.notes))

@@ -128,14 +128,14 @@ def _copied_again(live: StreamInfo, wanted: Json) -> t.Iterator[Note]:
 async def _plan_return(js: JetStream, name: str, declared: Json, rules: Rules, backup: Backup) -> StreamPlan:
     """The plan for a stream that a killed run deleted, and did not restore or only in part."""
     if rules.recreate != "backup":
-        text = f"an interrupted run deleted it and did not finish restoring it. Its safety backup is {backup.path}."
+        text = f"an interrupted run deleted it and did not finish restoring it. Its safety backup is {backup.address}."
         remedy = "Set recreate: backup to restore it, or set force to create an empty stream instead."
         raise refused(name, f"{text} {remedy}", error="restore_unfinished")
     backup.require_valid()
     seen = await _compared(js, name, declared, backup.config, rules)
     await check_stream(js, seen.wanted, None, ())
     comes = await brings_back(js, backup.state, seen.wanted, seen.changes)
-    text = f"stream {name}: an interrupted run deleted it. This run recreates it from safety backup {backup.path}."
+    text = f"stream {name}: an interrupted run deleted it. This run recreates it from safety backup {backup.address}."
     note = Note("resumed", text, cause="recreate", stream=name)
     return StreamPlan(name, "recreate", None, seen.wanted, seen.changes, (), (note,), backup.path, comes)
 

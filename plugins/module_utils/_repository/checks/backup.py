@@ -101,6 +101,14 @@ class Backup:
     copied: tuple[SourceRecord, ...] = ()
     deferred: DeferredDigest | None = None
     notes: t.Mapping[str, Json] | None = None
+    #: The backup in its repository, if `path` is a download.
+    origin: str = ""
+
+    @property
+    def address(self) -> str:
+        """What results and messages call it."""
+        return self.origin or self.path
+
     #: The fence that the stream had (see `fence_of`). `config` and `consumers` are without it.
     fence: str = ""
 
@@ -175,7 +183,7 @@ class Backup:
         if errors:
             lines = "; ".join(f"{problem.id} ({problem.place}): {problem.message}" for problem in errors)
             raise InvalidBackupError(
-                f"Backup {self.path} is damaged: {lines}. {MEANINGS.get(errors[0].id, '')} Use another backup.",
+                f"Backup {self.address} is damaged: {lines}. {MEANINGS.get(errors[0].id, '')} Use another backup.",
                 values={"problems": problems_json(self.problems)},
             )
 
@@ -201,12 +209,13 @@ def inspect(
     moved: Moved = ignore,
     *,
     defer_digest: bool = False,
+    address: str = "",
 ) -> Backup:
     """Read the backup in a directory; damage is in `problems`, never raised. Raises UnreadableError.
 
     `level`: `none` compares names and sizes only. `digest` also compares the files with the manifest's digests.
     `quick` reads every byte once. `full` also decodes and counts everything. If `stop` returns true, the check ends
-    with an exception.
+    with an exception. `address`: see `Backup.origin`.
 
     `defer_digest`: `quick` may compare the CRC-32C of the data file in place of its SHA-256. The caller must then send
     the file through `EditedData`, or call `require_digest` before it relies on the data in any other way.
@@ -216,10 +225,10 @@ def inspect(
     content, problems = read_backup_json(path)
     manifest: Manifest | None = None
     try:
-        manifest = load_manifest(path)
+        manifest = load_manifest(path, address=address)
     except InvalidBackupError as exc:
         problems.append(Problem(exc.error, MANIFEST, exc.message))
-    data, missing = find_data(path)
+    data, missing = find_data(path, address)
     problems += missing
     report: SnapshotReport | None = None
     size = 0
@@ -243,6 +252,7 @@ def inspect(
     found = Backup(
         path, level, manifest=manifest, data=data, size=size, report=report, problems=tuple(problems), place=place
     )
+    found = dataclasses.replace(found, origin=address)
     if expected and report and crc_matches(report, expected):
         found = dataclasses.replace(found, deferred=DeferredDigest(expected.sha256))
     return concluded(found, content, lambda name: os.path.join(path, name), stop)
@@ -319,7 +329,7 @@ def warnings_of(backup: Backup) -> list[Note]:
             "backup_suspect",
             f"stream {backup.stream}: the backup is suspect: {problem.message}. {MEANINGS[SUSPECT]}"
             if problem.id == SUSPECT
-            else f"{backup.path}: {problem.message} ({problem.place}). {MEANINGS.get(problem.id, '')}".strip(),
+            else f"{backup.address}: {problem.message} ({problem.place}). {MEANINGS.get(problem.id, '')}".strip(),
             cause=problem.id,
             stream=backup.stream,
         )

@@ -55,13 +55,13 @@ def parse_backup_json(raw: bytes) -> tuple[Json, list[Problem]]:
         return {}, [Problem("backup_json_invalid", BACKUP_JSON, str(exc) if raw else "the file is empty")]
 
 
-def find_data(path: str) -> tuple[str, list[Problem]]:
+def find_data(path: str, address: str = "") -> tuple[str, list[Problem]]:
     """The path of the data file, empty if there is not exactly one, and what is wrong."""
     found = [name for name in (DATA_V2, DATA_V1) if exists(os.path.join(path, name))]
     if not found:
-        return "", [Problem("data_missing", path, f"neither {DATA_V2} nor {DATA_V1} exists")]
+        return "", [Problem("data_missing", address or path, f"neither {DATA_V2} nor {DATA_V1} exists")]
     if len(found) > 1:
-        return "", [Problem("data_ambiguous", path, f"both {DATA_V2} and {DATA_V1} exist")]
+        return "", [Problem("data_ambiguous", address or path, f"both {DATA_V2} and {DATA_V1} exist")]
     return os.path.join(path, found[0]), []
 
 

@@ -149,14 +149,15 @@ class Record:
         """The set with the stream's backup, its manifest, and what is wrong with it (empty if nothing is)."""
         directory = os.path.normpath(os.path.join(self.base, entry.set))
         path = os.path.join(directory, entry.stream)
+        address = self.repository.address_of(path)
         try:
-            manifest = load_manifest(path)
+            manifest = load_manifest(path, address=address)
         except InvalidBackupError as exc:
             return directory, None, exc.message
         if manifest is None:
-            return directory, None, f"its backup {path} is missing"
+            return directory, None, f"its backup {address} is missing"
         if manifest.digest != entry.digest:
-            return directory, None, f"its backup {path} was replaced after the stream was put on hold"
+            return directory, None, f"its backup {address} was replaced after the stream was put on hold"
         return directory, manifest, ""
 
 

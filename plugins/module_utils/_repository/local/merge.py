@@ -41,6 +41,8 @@ class Wanted:
     source: str
     until_ns: int | None = None
     form: str = ""
+    #: See `Backup.origin`.
+    address: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -72,7 +74,7 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
     from ..._snapshot.rewrite.stream_meta import StreamMeta  # noqa: PLC0415
     from .consumer_states import whole_snapshot  # noqa: PLC0415
 
-    backup = without_later_damage(inspect(wanted.source, "digest", stop), wanted.until_ns, stop)
+    backup = without_later_damage(inspect(wanted.source, "digest", stop, address=wanted.address), wanted.until_ns, stop)
     backup.require_valid()
     manifest = backup.manifest
     file_path = ""
@@ -95,11 +97,11 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
             done = rewrite(snapshot, chosen, "move", None, 0, stop, v1)
     except FormatError as exc:
         raise InvalidBackupError(
-            f"Cannot consolidate backup {wanted.source}: {exc.error} ({exc.place}): {exc.message}. Use another backup."
+            f"Cannot consolidate backup {backup.address}: {exc.error} ({exc.place}): {exc.message}. Use another backup."
         ) from exc
     if stop is not None and stop():
         # What was written is only a part, and nothing in it shows that.
-        raise BackupError(f"Interrupted while consolidating {wanted.source}.", error="interrupted")
+        raise BackupError(f"Interrupted while consolidating {backup.address}.", error="interrupted")
     known = moment is not None and moment["exact"]
     state = (snapshot.state if known else done.state).replace(consumer_count=len(done.consumers))
     form = "V1" if v1 else "V2"

@@ -169,13 +169,17 @@ def of_stream(records: Records, stream: str) -> MergeLog:
     return MergeLog(records, DIRECTORY, f"{_hash(stream)}.json")
 
 
+def in_directory(path: str) -> MergeLog:
+    """The log of a backup that is in no set."""
+    return MergeLog(DirectoryRecords(os.path.dirname(path)), os.path.basename(path), MERGES)
+
+
 def of_backup(path: str) -> MergeLog:
-    """The log for the directory of a stream's backup."""
+    """The log for the directory of any local backup."""
     parent, stream = os.path.split(os.path.realpath(path))
     account, name = os.path.split(parent)
-    if is_set_name(name) or name == LATEST:
-        return of_stream(DirectoryRecords(account), stream)
-    return MergeLog(DirectoryRecords(parent), stream, MERGES)
+    in_set = is_set_name(name) or name == LATEST
+    return of_stream(DirectoryRecords(account), stream) if in_set else in_directory(os.path.join(parent, stream))
 
 
 def parse(content: bytes, path: str) -> list[MergeRecord]:
@@ -190,15 +194,6 @@ def parse(content: bytes, path: str) -> list[MergeRecord]:
             f"Merge log {path} is damaged: {exc}. Delete it. Without the log, repeating a merge can redeliver "
             "acknowledged messages."
         ) from None
-
-
-def copy_all(logs: Records, account: str) -> None:
-    """Make `log_path` work for the opened sets of a repository, whose `path` is `account`."""
-    local = DirectoryRecords(account)
-    if logs.location(DIRECTORY, "") != local.location(DIRECTORY, ""):
-        for name, content in logs.read_all(DIRECTORY).items():
-            if NAME.fullmatch(name) and content != local.read(DIRECTORY, name):
-                local.write(DIRECTORY, name, content)
 
 
 def extended(before: Merges, records: t.Iterable[MergeRecord]) -> bytes:

@@ -66,7 +66,7 @@ async def require_digest(backup: Backup) -> None:
         with open_data(backup) as descriptor:
             _RunningDigest(backup, descriptor).finish(stop)
 
-    with meter.waiting(f"Verifying backup {backup.path}"):
+    with meter.waiting(f"Verifying backup {backup.address}"):
         await in_thread(check)
 
 
@@ -165,6 +165,6 @@ def _edits(backup: Backup, descriptor: int, wanted: dict[str, int], most: int) -
 
 def _exchanged(backup: Backup) -> InvalidBackupError:
     return InvalidBackupError(
-        f"Backup {backup.path} was replaced after it was verified. Wait until no backup is writing to this directory, "
-        "then run again."
+        f"Backup {backup.address} was replaced after it was verified. Wait until no backup is writing to this "
+        "directory, then run again."
     )

@@ -253,7 +253,7 @@ def restore_command(
     if storage:
         args["storage"] = storage
     secrets = ["the password or token"] if options.password or options.token or options.user_jwt else []
-    if opens and paths.is_address(path):
+    if opens:
         login = {name: value for name, value in (opens["store"] or {}).items() if value}
         public = {name: login[name] for name in _PUBLIC if name in login}
         args.update({name: one for name, one in (("store", public), ("identity_file", opens["identity_file"])) if one})

@@ -15,7 +15,7 @@ from ..._base.files import UnreadableError
 from ..._base.lookup import exists, is_dir, is_link, is_regular, names_in, subdirectories
 from ..._base.paths import account_of
 from ..errors import PathError
-from .directory import looks_like_backup
+from .directory import looks_like_backup, normal_path
 from .sets import LATEST, is_set_name, listed_sets, newest
 
 T = t.TypeVar("T")
@@ -211,3 +211,10 @@ def check_backup_path(path: str, *, sets: bool) -> None:
             "subdirectory for a new account.",
             error="path_not_backup",
         )
+
+
+def backup_directory(given: str, *, sets: bool = True) -> str:
+    """The directory that a user has named for the backups of an account. Raises PathError."""
+    path = account_path(normal_path(given)) if sets else normal_path(given)
+    check_backup_path(path, sets=sets)
+    return path

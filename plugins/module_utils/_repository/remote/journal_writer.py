@@ -19,7 +19,6 @@ from ..._snapshot.ranges import Ranges
 from ..._store.store import MIB
 from ..._store.versions import Locks
 from ..content import Content
-from ..local import merge_log
 from ..local.directory import MANIFEST, os_errors
 from ..local.set_file import SetFile
 from ..local.sets import BackupSet
@@ -32,7 +31,6 @@ from .marks import Mark, Turns
 from .outline import Outlines
 from .packs import put_numbered
 from .points import Points, is_due
-from .records import PublicRecords
 from .results import REFRESH
 from .sending import CopyOptions, lock, lock_set
 from .writer import StoreWriter
@@ -87,10 +85,6 @@ class JournalWriter(StoreWriter):
 
     def _exclusions(self, stop: Stop) -> list[t.ContextManager[Mark | None]]:  # noqa: ARG002 - it does not wait
         return [self._turns.take()]
-
-    def refresh_merge_logs(self) -> None:
-        if self._unchanged:
-            merge_log.copy_all(PublicRecords(self._store, self._account), self._outlines.path)
 
     def needs_new_set(self) -> bool:
         # Confirming a set outside of a journal would write its whole index in every interval.

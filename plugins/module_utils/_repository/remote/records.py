@@ -53,6 +53,20 @@ class PublicRecords(Records):
             self.write(folder, name, b"")
 
 
+class LoadedRecords(PublicRecords):
+    """One folder as it is now. Reading it later sends no request."""
+
+    def __init__(self, store: Store, prefix: str, folder: str) -> None:
+        super().__init__(store, prefix)
+        self._loaded = {folder: PublicRecords(store, prefix).read_all(folder)}
+
+    def names(self, folder: str) -> list[str]:
+        return list(self._loaded[folder])
+
+    def read(self, folder: str, name: str) -> bytes | None:
+        return self._loaded[folder].get(name)
+
+
 class PrivateRecords(Records):
     """The objects `<prefix>/records/<hash of the folder>/<hash of the name>`. Their first line is the name.
 

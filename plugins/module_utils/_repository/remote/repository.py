@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+import pathlib
 import typing as t
 
 from ..._store.place import Login
@@ -16,6 +17,7 @@ from ..._store.store import Store
 from ..._store.versions import Locks
 from ..content import Content, Contents
 from ..errors import PathError
+from ..local import merge_log
 from ..local.as_of import AsOf, backups_at, held_backups
 from ..local.sets import BackupSet, parse_moment
 from ..prune import Pin
@@ -29,7 +31,7 @@ from .listing import StoredData
 from .marks import Turns, using
 from .outline import Outlines, scratch_account
 from .prune import StoreRetention
-from .records import PrivateRecords, PublicRecords
+from .records import LoadedRecords, PrivateRecords, PublicRecords
 from .results import Results
 from .safety import SafetyArea, StoredSafety, safety_prefixes
 from .sending import CopyOptions
@@ -69,7 +71,7 @@ class StoreRepository(Repository):
             lambda: (*self._encryption.recipients, *self._encryption.metadata_recipients),
             self.keys,
         )
-        self.public_records = PublicRecords(store, self.account)
+        self.public_records = self.merge_logs = PublicRecords(store, self.account)
         self.retention = StoreRetention(store, self.account, self.records, lambda: Locks(store.place, login or Login()))
 
     @contextlib.contextmanager
@@ -78,6 +80,12 @@ class StoreRepository(Repository):
         with scratch_account(self.store.temp_path, self.account) as self.path:
             self._outlines = Outlines(self.store, self.path)
             yield self
+
+    def address_of(self, path: str) -> str:
+        return "/".join((self.address, *pathlib.PurePath(path).relative_to(self.path).parts))
+
+    def load_merge_logs(self) -> None:
+        self.merge_logs = LoadedRecords(self.store, self.account, merge_log.DIRECTORY)
 
     @functools.cached_property
     def holdings(self) -> StoredData:

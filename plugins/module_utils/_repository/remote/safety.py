@@ -187,7 +187,7 @@ class StoredSafety(SafetyDirectory):
             send(store, self.prefix, missing, about, options.parallel, shown=False)
             about = StoredData(store, self.prefix).seen(about)
             if not publish(store, self.prefix, about, replace=name in self._saved):
-                raise LockedError(f"Another run wrote safety backup {path} at the same time.")
+                raise LockedError(f"Another run wrote safety backup {self.address(path)} at the same time.")
         self._saved[name] = about
         self._names.add(name)
 
@@ -199,7 +199,7 @@ class StoredSafety(SafetyDirectory):
     def fetch(self, path: str) -> None:
         # What this run has saved is still here, so it can roll back during an outage of the store.
         if self._is_staged(path) and _name_of(path) not in self._saved:
-            with store_errors(f"Cannot read safety backup {path}. "):
+            with store_errors(f"Cannot read safety backup {self.address(path)}. "):
                 source, files = self._open(path)
                 download(source, path, files, never)
 

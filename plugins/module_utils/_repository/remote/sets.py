@@ -19,7 +19,7 @@ from ..._store.place import LOST, MissingObjectError, StoreError
 from ..._store.store import DOCUMENT, Store, Stored
 from ..errors import PathError
 from ..local.directory import MANIFEST
-from ..local.set_file import SetFile, content_of, parse
+from ..local.set_file import content_of, parse
 from ..local.sets import LATEST, BackupSet, is_set_name, parse_moment
 from ..manifest import FileDigest, Manifest
 from . import layout
@@ -241,14 +241,7 @@ def _joined(indexes: t.Sequence[Index], where: str) -> Index:
 
 
 # ------------------------------------------------------------
-# The small objects of a place: the heads of an account's sets, and the manifests in one of them.
-
-
-class Documents(t.NamedTuple):
-    """The file of a set, and the manifests of its backups by their paths."""
-
-    about: SetFile
-    manifests: dict[str, Manifest]
+# Lists the sets of an account without a key.
 
 
 def set_heads(store: Store, account: str, around: datetime.datetime | None = None) -> list[layout.SetHead]:
@@ -287,13 +280,6 @@ def set_heads(store: Store, account: str, around: datetime.datetime | None = Non
         heads = [*pool.map(head, (one for one in catalog.objects.items() if one[0] not in journals))]
         heads += [one for some in pool.map(points, journals.values()) for one in some]
     return sorted({one for one in heads if one is not None}, key=lambda one: one.name)
-
-
-def documents(source: Source, only: t.Container[str] | None = None) -> Documents:
-    """The documents of a set, or `only` those of some streams. Raises StoreError, InvalidBackupError."""
-    opened = source.backup_set
-    manifests = {f"{opened.path}/{name}": one for name, one in source.manifests(only).items()}
-    return Documents(t.cast("SetFile", opened.about), manifests)
 
 
 def newest_readable(store: Store, account: str) -> layout.StoredSet | None:

@@ -23,7 +23,6 @@ from ..._store.versions import Locks
 from ..checks.recovery import FindOverlap
 from ..content import Content, Reader, in_memory, stream_contents
 from ..errors import BackupError, InvalidBackupError
-from ..local import merge_log
 from ..local.directory import TAILS
 from ..local.set_file import SetFile, content_of
 from ..local.sets import BackupSet, parse_moment
@@ -44,7 +43,7 @@ from .ownership import moment_after, readable_set, require_other_account, requir
 from .packs import Packed, Spool
 from .points import Points
 from .previous import StoredBackups
-from .records import PublicRecords, rekey_records
+from .records import rekey_records
 from .results import recorded_damage
 from .sending import CopyOptions, lock_set, publish, send, store_data
 from .sets import Source
@@ -120,7 +119,6 @@ class StoreWriter(SetWriter):
         self._holdings = StoredData(store, account, at_once=True)
         if (last := self._open_newest()) and last.about:
             self._sets[last.name] = last
-            merge_log.copy_all(PublicRecords(store, account), path)
             protected = {name for one in last.about.vanished.values() for name in one.sets}
             # After damage at the end of a journal, an unlisted point can be the last one with a stream.
             unlisted = (name for name in protected - self._sets.keys() if readable_set(store, account, name))

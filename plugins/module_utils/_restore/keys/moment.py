@@ -144,14 +144,14 @@ def _opened(backup: Backup) -> t.Iterator[str]:
             yield lasting_path(descriptor, backup.data)
     except FormatError as exc:
         raise InvalidBackupError(
-            f"Backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Use another backup."
+            f"Backup {backup.address} is damaged: {exc.error} ({exc.place}): {exc.message}. Use another backup."
         ) from exc
 
 
 def _knowing(snapshot: Snapshot, backup: Backup) -> Snapshot:
     if not snapshot.knows_deleted:
         raise RestoreError(
-            f"Cannot determine which keys were removed: backup {backup.path} has no index. Use another backup, or "
+            f"Cannot determine which keys were removed: backup {backup.address} has no index. Use another backup, or "
             "restore the entire stream.",
             error="index_unreadable",
         )

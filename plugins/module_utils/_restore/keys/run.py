@@ -249,7 +249,7 @@ class KeyRestore:
                 error=getattr(exc, "error", "backup_failed"),
                 err_code=getattr(exc, "err_code", None),
             ) from exc
-        self.safety_backup = {"path": path}
+        self.safety_backup = {"path": directory.address(path)}
         self.notes += directory.warnings
 
     async def _write_all(self, plan: _Plan, *, check: bool) -> None:

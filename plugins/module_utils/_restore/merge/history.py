@@ -201,7 +201,7 @@ def _other_stream(backup: Backup, info: StreamInfo, why: str) -> RestoreError:
         else f"a different stream, {backup.stream}"
     )
     return RestoreError(
-        f"Cannot merge stream {info.name}: backup {backup.path} belongs to {of}. {why}. Nothing was changed. Use a "
+        f"Cannot merge stream {info.name}: backup {backup.address} belongs to {of}. {why}. Nothing was changed. Use a "
         "backup of the live stream, or restore this backup under another name.",
         error="other_stream",
     )

@@ -54,7 +54,7 @@ class MergedStream(ReplacedStream):
         path, mode = self.path or self.directory.new(), "incremental" if self.path and info.bytes > _SMALL else "full"
         options = BackupOptions(config=(self.old or info).config, reads_memory=True, mode=mode, replaces=False)
         result = await backup_stream(self.session, self.stream, path, options, check=False)
-        found = await in_thread(lambda stop: inspect(path, "none", stop))
+        found = await in_thread(lambda stop: inspect(path, "none", stop, address=self.directory.address(path)))
         found.require_valid()
         if found.manifest is None or found.manifest.suspect is not None:
             raise BackupError(" ".join(result.warnings), error="verification_failed")
@@ -78,7 +78,7 @@ class MergedStream(ReplacedStream):
         if info is None or self.old is None or not info.is_same(self.old):
             raise ConflictError(
                 f"Cannot merge stream {self.stream}: another client deleted it during this run. Its messages are in "
-                f"safety backup {self.path}. Inspect the stream, then run again."
+                f"safety backup {self.address}. Inspect the stream, then run again."
             )
         return info
 

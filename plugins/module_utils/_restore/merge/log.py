@@ -57,7 +57,7 @@ def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
         for note in job.replaced.directory.notes(safety.PUT_BACK)
         if note.cluster == merge_log.place_of(js)
     ]
-    stored = [one for one in merge_log.of_backup(job.backup.path).read() if not one.plain]
+    stored = [one for one in _log(job).read() if not one.plain]
     return merge_log.in_effect((*_in_safety_backups(job), *rollbacks, *stored), own, info)
 
 
@@ -78,7 +78,7 @@ def kept_creation(job: RestoreJob, info: StreamInfo) -> bool:
     manifest = job.backup.manifest
     if manifest is None or manifest.created != info.created or info.last_seq <= job.backup.up_to:
         return False
-    merges = logged_merges(job.replaced.session, info, job.backup.path)
+    merges = logged_merges(job.replaced.session, info, _log(job))
     return any(one.backup == id_of(job.backup) and (one.complete_until or not one.plain) for one in merges)
 
 
@@ -112,27 +112,24 @@ async def note_restore(job: RestoreJob) -> None:
                 complete_until=0 if partial else at,
                 plain=True,
             )
-            await in_thread(lambda _stop: _store(job, [record]))
+            await in_thread(lambda _stop: _log(job, writes=True).add([record]))
 
 
-def _store(job: RestoreJob, records: Merges) -> None:
-    repository = repository_of(job)
-    log = (
-        merge_log.of_stream(repository.public_records, job.backup.stream)
-        if repository
-        else merge_log.of_backup(job.backup.path)
-    )
-    log.add(records)
+def _log(job: RestoreJob, *, writes: bool = False) -> merge_log.MergeLog:
+    if (repository := repository_of(job)) is None:
+        return merge_log.of_backup(job.backup.path)
+    return merge_log.of_stream(repository.public_records if writes else repository.merge_logs, job.backup.stream)
 
 
 async def publish(job: RestoreJob) -> list[Note]:
     """Copy the records of the safety backups to the repository. Returns a warning if it is read-only."""
     try:
         own = [one for one in _in_safety_backups(job) if one.backup == id_of(job.backup)]
-        await in_thread(lambda _stop: _store(job, own))
+        await in_thread(lambda _stop: _log(job, writes=True).add(own))
     except (OSError, NatsError, StoreError) as exc:
+        directory = job.replaced.directory
         text = (
-            f"stream {job.name}: the merge is recorded only in {job.replaced.directory.directory}, not in the "
+            f"stream {job.name}: the merge is recorded only in {directory.address(directory.directory)}, not in the "
             f"repository: {str(exc).rstrip('.')}. Use the same safety_path for later merges of this backup, or run "
             "again with write access to the repository."
         )

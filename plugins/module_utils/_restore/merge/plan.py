@@ -184,6 +184,7 @@ class MergePlan:
             size=size,
             report=SnapshotReport(form, size, "", 0, state=state, consumers=consumers, content=largest),
             derived=True,
+            origin=self.question.stored.backup.origin,
             fitted=tuple(dataclasses.replace(one, in_archive=one.name in inside) for one in records),
             copied=tuple(dataclasses.replace(one, at=one.at + self.history.offset) for one in self.live.sources),
         )

@@ -60,7 +60,11 @@ async def interrupted_backup(job: RestoreJob, files: contextlib.AsyncExitStack) 
     with store_errors():
         await in_thread(lambda _stop: downloads.require([path]))
     await files.enter_async_context(downloads.fetched(path))
-    found = await in_thread(lambda stop: inspect(path, job.options.verify, stop)) if is_dir(path) else None
+    found = (
+        await in_thread(lambda stop: inspect(path, job.options.verify, stop, address=repository.address_of(path)))
+        if is_dir(path)
+        else None
+    )
     return found if found is not None and found.valid else None
 
 

@@ -123,7 +123,7 @@ def _described(job: RestoreJob, plan: MergePlan, info: StreamInfo) -> RestoreRes
     return RestoreResult(
         plan.name,
         "unchanged",
-        backup.path,
+        backup.address,
         state=info.state,
         consumers=len(plan.listed),
         selected=None if selection.everything else selected,

@@ -61,7 +61,7 @@ class Stored:
                 self.stated = stated_sequences(backup)
         if not self.snapshot.knows_deleted:
             raise RestoreError(
-                f"Cannot merge backup {backup.path}: it has no index, so deleted messages cannot be identified. Use "
+                f"Cannot merge backup {backup.address}: it has no index, so deleted messages cannot be identified. Use "
                 "another backup.",
                 error="index_unreadable",
             )
@@ -150,8 +150,8 @@ def reading(backup: Backup) -> t.Iterator[None]:
         yield
     except FormatError as exc:
         raise InvalidBackupError(
-            f"Cannot merge stream {backup.stream}: backup {backup.path} or the safety backup is damaged: {exc.error} "
-            f"({exc.place}): {exc.message}. The stream is unchanged. Verify the backup with verify: full."
+            f"Cannot merge stream {backup.stream}: backup {backup.address} or the safety backup is damaged: "
+            f"{exc.error} ({exc.place}): {exc.message}. The stream is unchanged. Verify the backup with verify: full."
         ) from exc
     except UnreadableError:
         raise

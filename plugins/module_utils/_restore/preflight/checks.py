@@ -298,7 +298,7 @@ def check_interest(config: Json, backup: Backup) -> None:
     messages = backup.state.messages
     if config.get("retention") == "interest" and messages and not backup.consumers:
         raise RestoreError(
-            f"Cannot restore stream {config['name']}: it has interest retention, but backup {backup.path} has no "
+            f"Cannot restore stream {config['name']}: it has interest retention, but backup {backup.address} has no "
             f"consumers. The server would discard its {count(messages, 'message')}. To prevent that, set retention to "
             "limits in config.",
             error="consumers_missing",

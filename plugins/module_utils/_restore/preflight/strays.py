@@ -78,7 +78,7 @@ async def clear_strays(js: JetStream, job: RestoreJob) -> RestoreResult | None:
     return RestoreResult(
         name,
         status,
-        backup.path,
+        backup.address,
         reason,
         backup_state=backup.state,
         would_lose=lost,
@@ -93,7 +93,7 @@ def _unsaved(job: RestoreJob, found: StrayCopy) -> RestoreError:
     others = [one.values for one in job.target.orphans if not one.is_of(name)]
     return RestoreError(
         f"Cannot restore stream {name}: a diverged replica has unreplicated messages that are not in backup "
-        f"{backup.path}. {values['detail']} Salvage the messages from {values['store_dir']} on {values['server']} "
+        f"{backup.address}. {values['detail']} Salvage the messages from {values['store_dir']} on {values['server']} "
         "with jetstream_salvage and replicated: true. Then restore the salvaged backup. To accept their loss "
         "instead, set on_conflict to replace and set safety_backup to false.",
         error="stray_copy",

@@ -76,7 +76,7 @@ def require_backups(backup: Newest, record: Record) -> None:
     record.repository.require_data(paths)
 
 
-def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, Manifest], list[Note]]:
+def manifests(path: str, address: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, Manifest], list[Note]]:
     """The manifests of the backup in `path` by stream, and a warning for each stream without a usable manifest.
 
     Backups of the `nats` command line have no manifest, and do not say when their stream was created.
@@ -91,7 +91,7 @@ def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, M
         if described is not None and name not in described.streams:
             continue
         try:
-            manifest = load_manifest(directory)
+            manifest = load_manifest(directory, address=f"{address}/{name}")
         except InvalidBackupError as exc:
             without.append(Note("stream_skipped", f"{name}: {exc.message}", cause="manifest_invalid", stream=name))
             continue

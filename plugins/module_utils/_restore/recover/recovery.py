@@ -15,7 +15,6 @@ import typing as t
 
 from ..._backup.continuity import merged_since
 from ..._base.notes import Note
-from ..._base.paths import is_address
 from ..._base.text import count
 from ..._base.threads import to_its_end
 from ..._base.waiting import until
@@ -174,11 +173,15 @@ class Recovery:
         if info is None:
             return recreated.ABSENT
         session, manifest, path = self._session, self._known[name], os.path.join(self._directory(name), name)
-        if await merged_since(session, manifest, info, path):
+        repository = self._record.repository
+        plain = self._directory(name) == repository.path
+        log = merge_log.of_backup(path) if plain else merge_log.of_stream(repository.merge_logs, name)
+        if await merged_since(session, manifest, info, log):
             self._merged.add(name)
             return recreated.INTACT
-        log = merge_log.of_backup(path).read_if_possible()
-        merges = merge_log.lineage(log, merge_log.target_of(session.js, session.account, name), info.created)
+        merges = merge_log.lineage(
+            log.read_if_possible(), merge_log.target_of(session.js, session.account, name), info.created
+        )
         if any(one.at > time_ns(manifest.started_at) for one in merges):
             self._merged.add(name)
         return recreated.compare_with_backup(manifest, info, merged=bool(merges))
@@ -188,7 +191,8 @@ class Recovery:
         manifest, info, reason = self._known[name], live.get(name), _REASONS[status]
         if info is None or not went_back(manifest, info.state, info.config):
             return self._of(name, status, live, reason=reason)
-        backup, how = os.path.join(self._directory(name), name), advised(info.state, info.config, manifest)
+        backup = f"{self._record.repository.address_of(self._directory(name))}/{name}"
+        how = advised(info.state, info.config, manifest)
         reason += f". {_MERGE.format(backup)}" if how == "merge" else ""
         return self._of(name, status, live, reason=reason, backup=backup, on_conflict=how)
 
@@ -370,7 +374,11 @@ class HeldStreams:
             return Decision("failed", manifest, path, reason=reason)
         if there < wanted or MARKER in metadata:
             merges = MARKER not in metadata and advised(info.state, info.config, manifest) == "merge"
-            remedy = _MERGE.format(os.path.join(path, entry.stream)) if merges else "Delete the live stream"
+            remedy = (
+                _MERGE.format(f"{self._record.repository.address_of(path)}/{entry.stream}")
+                if merges
+                else "Delete the live stream"
+            )
             reason = (
                 "it was on hold, but a different stream with the same name has new messages. That stream ends "
                 f"at sequence {there}, and the backup at sequence {wanted}. {remedy}, then run again. "
@@ -390,11 +398,8 @@ class HeldStreams:
         return Decision("whole", manifest, path)
 
     def _give_up(self, entry: Entry) -> str:
-        file = self._record.file(entry.stream)
-        return (
-            "If you no longer need the stream, remove its hold record: "
-            f"{'delete the object' if is_address(file) else 'rm'} '{file}'"
-        )
+        removal, file = self._record.repository.records.removal, self._record.file(entry.stream)
+        return f"If you no longer need the stream, remove its hold record: {removal} '{file}'"
 
     async def _write(self, entry: Entry) -> None:
         await to_its_end(lambda _stop: self._record.write(entry))

@@ -97,7 +97,7 @@ async def verify_restored(
         if not await deadline.pause(0.25):
             unmarked = await _mark(js, backup, info)
             raise VerificationError(
-                f"Stream {name} was restored but differs from backup {backup.path}: {'; '.join(differences)}. The "
+                f"Stream {name} was restored but differs from backup {backup.address}: {'; '.join(differences)}. The "
                 f"restored stream was kept for inspection. The backup is unchanged.{unmarked}"
             )
         info = await js.stream_info(name)

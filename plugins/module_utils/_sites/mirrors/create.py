@@ -338,6 +338,7 @@ class Seeds:
         else:
             hold(path)
         self._path = path
+        self._address_of: t.Callable[[str], str] = str
         self._single = inspect(path, "none").stream if looks_like_backup(path) else ""
         self._slots = asyncio.Semaphore(parallel)
         # Each download takes space until its restore has ended.
@@ -408,7 +409,7 @@ class Seeds:
         if origin.config.get("retention", "limits") != "limits":
             return None, "only streams with limits retention can be seeded"
         try:
-            backup = await in_thread(lambda stop: inspect(path, "quick", stop))
+            backup = await in_thread(lambda stop: inspect(path, "quick", stop, address=self._address_of(path)))
             backup.require_valid()
         except BackupError as exc:
             return None, f"its backup cannot be used: {exc.message.rstrip('.')}"
@@ -437,7 +438,7 @@ class RepositorySeeds(Seeds):
 
     def __init__(self, repository: Repository, opened: BackupSet, *, parallel: int) -> None:
         super().__init__(opened.path, parallel=parallel)
-        self._repository, self._set = repository, opened
+        self._repository, self._set, self._address_of = repository, opened, repository.address_of
 
     def _data(self, stream: str, stop: Stop) -> t.ContextManager[str]:
         return self._repository.data(self._set, stream, stop) if self._directory(stream) else contextlib.nullcontext("")

@@ -254,7 +254,7 @@ class Demotion:
         backup = await back_up(self._there, name, self._root) if self._needs_backup(demoted) else None
         await self._require_unchanged(old)
         if backup is not None:
-            saved = Saved(backup.path, demoted.common_seq, demoted.diverged.count)
+            saved = Saved(backup.address, demoted.common_seq, demoted.diverged.count)
             await asyncio.to_thread(note_saved, await self._directory(demoted), demoted.promotion, saved)
         # The jobs of a queue are few, and most of the old ones are finished.
         if backup is not None and demoted.usable and not is_queue(here.config) and not self._copy:
@@ -269,7 +269,7 @@ class Demotion:
         else:
             await self._anew(old.info, wanted, old.last_seq, saves=backup is not None)
         (await self._directory(demoted)).release()
-        return backup.path if backup else ""
+        return backup.address if backup else ""
 
     def _needs_backup(self, demoted: Demoted) -> bool:
         """Whether the old stream has messages to save. Before 2.15, those in memory are only in the way of a backup."""
@@ -405,5 +405,5 @@ def noted_saved(directory: SafetyDirectory, promotion: Promotion) -> Saved | Non
             continue
         path = os.path.join(place, content["backup"])
         if content["promoted"] == promotion.at and path in directory.paths():
-            return Saved(path, content["common_seq"], content["diverged"])
+            return Saved(directory.address(path), content["common_seq"], content["diverged"])
     return None

@@ -233,7 +233,8 @@ async def _restore(
     if not paths:
         raise SiteError(
             f"An earlier run was interrupted while restoring stream {name}, and its safety backup is not in "
-            f"{directory.directory}. Run this on the same host as that run, with the same safety_path.",
+            f"{directory.address(directory.directory)}. Run this on the same host as that run, with the same "
+            "safety_path.",
             error="path_not_found",
         )
     backup = await fetched(directory, paths[-1], "quick")

@@ -340,7 +340,7 @@ async def carry_over(
     name, gone, origin = here.info.name, deletions.gone, ready.record.origin
     by_limits = surplus(here.info.state, origin.first_seq, origin.config)
     if gone.between(by_limits + 1, here.last_seq).count >= max(_MANY, here.present.count / 2):
-        path = (await back_up(session, name, root)).path
+        path = (await back_up(session, name, root)).address
         text = (
             f"its origin had deleted most of its messages. The mirror was backed up to {path} before the deletions "
             "were applied."
