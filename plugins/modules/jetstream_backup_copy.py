@@ -25,6 +25,7 @@ description:
   - The module rejects memory-backed destinations, and directories whose file system is not mounted.
   - It also rejects a destination where the account's prefix contains unrelated files, or where the newest set comes
     from another repository.
+  - Merge logs, pins, and verification and drill results are also transferred, even if no backup set is new.
 options:
   path:
     description: Local repository, or one account directory in it, C(<repository>/<account>).

@@ -18,6 +18,7 @@ description:
   - After an interruption, the next run resumes and skips the streams that were already downloaded.
   - The module is idempotent. It verifies the checksums of existing local backups, and downloads only those that are
     damaged or missing.
+  - Merge logs, pins, and verification and drill results are also transferred, even if no backup set is new.
 options:
   source:
     description: URL of the account's backup sets, such as V(s3://bucket/prefix/APP).

@@ -122,6 +122,11 @@ def summary_of_failures(results: t.Sequence[StreamResult | RestoreResult], done:
     return f"{len(bad)} of {len(results)} streams could not be {done}; the rest had no errors. {text}", word
 
 
+def _warnings_json(notes: t.Sequence[Note]) -> Json:
+    found = {"warnings": list(notes), "warning_kinds": kinds(notes), "warning_details": stream_details(notes)}
+    return found if notes else {}
+
+
 def result_json(result: StreamResult) -> Json:
     """A backed-up stream's result as modules return it."""
     answer: Json = {"stream": result.stream, "status": result.status, "path": result.path, "bytes": result.bytes}
@@ -131,12 +136,7 @@ def result_json(result: StreamResult) -> Json:
         answer["full_reason"] = result.full_reason
     if result.reason:
         answer["reason"] = result.reason
-    if result.warnings:
-        answer.update(
-            warnings=list(result.warnings),
-            warning_kinds=kinds(result.warnings),
-            warning_details=stream_details(result.warnings),
-        )
+    answer.update(_warnings_json(result.warnings))
     answer.update(failure_json(result.failure))
     if result.manifest is not None:
         answer.update(manifest_json(result.manifest))
@@ -191,12 +191,7 @@ def restore_json(result: RestoreResult) -> Json:
         answer["merge"] = result.merge
     if result.selected is not None:
         answer["selected"] = result.selected
-    if result.warnings:
-        answer.update(
-            warnings=list(result.warnings),
-            warning_kinds=kinds(result.warnings),
-            warning_details=stream_details(result.warnings),
-        )
+    answer.update(_warnings_json(result.warnings))
     values = getattr(result.failure, "values", {}) or {}
     kept = ("differences", "now", "lost", "safety_backup", "put_back_warnings", "merge")
     answer.update({key: values[key] for key in kept if values.get(key)})

@@ -632,7 +632,8 @@ def _copy_results(copies: t.Iterable[CopyRun], *, check: bool) -> list[ResultEnt
     for one in copies:
         result = one["result"]
         sent = result.get("copied") or ()
-        status = "failed" if has_failed(result) else ("would copy" if check else "done") if sent else "unchanged"
+        changed = sent or result.get("changed")  # also if only records were new
+        status = "failed" if has_failed(result) else ("would copy" if check else "done") if changed else "unchanged"
         total = size(sum(each["bytes"] for each in sent))
         detail = sentence_of(result) if has_failed(result) else f"{count(len(sent), 'backup set')}, {total}"
         steps.append(result_entry("copy to", one["place"], status, detail, result))

@@ -29,8 +29,6 @@ PLAIN = ""
 LISTED = 14
 # With thousands of streams, fewer sets are listed. No browser shows a page with more cells well.
 _MOST_CELLS = 20_000
-#: A stream in a set. new: transferred for this set; same: unchanged since the set before, and shared with it.
-STATUSES = ("new", "same", "carried", "skipped", "failed", "foreign")
 
 
 class Overview:
@@ -149,7 +147,10 @@ class Overview:
 
 
 def as_member(found: Json, member: Member | None, about: SetFile | None) -> Json:
-    """The cell of a stream in a set. `found`: describes its backup; empty if there is none."""
+    """The cell of a stream in a set. `found`: describes its backup; empty if there is none.
+
+    Its status `new`: transferred for this set; `same`: unchanged since the set before, and shared with it.
+    """
     status = {"current": "new"}.get(member.status, member.status) if member else "foreign" if about else "new"
     cell = {"status": status, **found}
     if member:

@@ -156,4 +156,5 @@ def _by_manifest(paths: t.Iterable[str]) -> t.Iterator[tuple[str, Backup]]:
     """The backups that have a manifest, each with the SHA-256 of that file."""
     for backup in (inspect(path, "none") for path in paths):
         if backup.manifest:
-            yield digest_of(os.path.join(backup.path, MANIFEST)).sha256, backup
+            with contextlib.suppress(FileNotFoundError):  # a prune has just removed its set
+                yield digest_of(os.path.join(backup.path, MANIFEST)).sha256, backup

@@ -17,14 +17,14 @@ from ..results import StreamResult, failed
 from .directory import CHECKED, DRILLED, MERGES, STREAM_FILES
 
 
-def directory_of(directory: str, name: str, *, ours: bool = False) -> str:
+def directory_of(directory: str, name: str) -> str:
     """The path of a stream's directory. Raises PathError if the stream's name cannot be a directory name."""
     try:
-        return child(directory, name, ours=ours)
+        return child(directory, name)
     except NameRefusedError as exc:
         raise PathError(
             f"Cannot create a directory for stream {name!r} in {directory}: its name "
-            f"{wrong_in_name(name, ours=ours)}. Back it up to a directory of your choice with "
+            f"{wrong_in_name(name)}. Back it up to a directory of your choice with "
             "jetstream_stream_backup, or exclude it.",
             error="name_refused",
         ) from exc
