@@ -30,7 +30,7 @@ from .._nats.errors import (
     RequestTimeoutError,
     TlsError,
 )
-from .._nats.kv import StaleError, stream_of
+from .._nats.kv import StaleError
 from .._nats.model import StoredMessage
 from .._nats.options import Options
 from .errors import BackupError, LockedError, LockLostError
@@ -42,7 +42,6 @@ Sleep = t.Callable[[float], t.Awaitable[None]]
 _MARGIN = 0.1
 _POLL = 0.5
 _PASSING = (ConnectError, TlsError, ConnectionLostError, RequestTimeoutError, JetStreamUnavailableError)
-__all__ = ["Bucket", "Entry", "Found", "StaleError", "stream_of"]
 # Enough for some hundred locks. Some accounts count the whole limit as used.
 _SIZE = 64 * 1024
 _MOST_ENTRY = 64 * 1024

@@ -265,6 +265,7 @@ def test_the_commands_for_a_diverged_replica(make_server: MakeServer, s3: Object
     jobs.environment["PATH"] = f"{tmp_path}:{Path(sys.executable).parent}:{os.environ['PATH']}"
     stray = {"server": "n1", "account": "APP", "account_id": "APP", "stream": "ORDERS", "name": "APP > ORDERS"}
     stray |= {
+        "finding": "stream_copy_ahead",
         "storage": "file",
         "store_dir": str(old.store),
         "last_ns": 0,

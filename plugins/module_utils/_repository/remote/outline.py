@@ -17,6 +17,7 @@ import typing as t
 
 from ..._base.directories import lacking_room, remove_path, temporary_directory
 from ..._base.files import make_directories, replace_file, write_chunks, write_new
+from ..._base.text import size
 from ..._store.place import ignoring
 from ..._store.store import Store
 from ..errors import BackupError, PathError
@@ -73,8 +74,12 @@ def download(source: Source, directory: str, files: t.Iterable[FileDigest], stop
     """
     with os_errors(directory), contextlib.ExitStack() as undo:
         wanted = _lacking(directory, files)
-        if lacking := lacking_room(directory, sum(one.size for one in wanted.values()), spare=SPARE):
-            raise PathError(f"{lacking} Set temp_path to a directory with more free space.", error="no_space")
+        if lacking_room(directory, need := sum(one.size for one in wanted.values()), spare=SPARE):
+            raise PathError(
+                f"Not enough free space in the temporary directory to download {size(need)} from "
+                f"{source.store.place}. Set temp_path to a directory with more free space.",
+                error="no_space",
+            )
         for path, file in wanted.items():
             undo.callback(remove_path, path)
             chunks = source.chunks(file, hashed=file.name == MANIFEST)
