@@ -209,11 +209,7 @@ class AccountRestore:
         options = self._options.of(member.name, increments=True)
         if not (self._check and member.path in self._downloads.sizes) or options.verify == "full":
             return None
-        if member.name in {
-            *(info.name for info in target.streams.items),
-            *target.streams.missing,
-            *target.streams.offline,
-        }:
+        if member.name in target.streams.names:
             return None
         found = inspect(member.path, "none", address=self._address(member.path))
         backup = dataclasses.replace(found, problems=tuple(one for one in found.problems if one.id != "data_missing"))

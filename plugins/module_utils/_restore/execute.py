@@ -17,6 +17,7 @@ from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, RequestTimeoutError
 from .._nats.model import Json, StreamInfo, StreamState
 from .._nats.shapes import STREAM, read_answer
+from .._nats.unfinished import HOLD
 from .._repository.checks import compare
 from .._repository.local.safety import REPLACED
 from .._repository.manifest import source_key
@@ -44,7 +45,6 @@ from .origins.starts import continue_after_restore, note_on_start, skip_copied
 from .origins.wait import reaches_origins, wait_for_streams
 from .preflight.requests import capacity_for, plan_rollback, tried_out, try_rollback
 from .preflight.trial import trials_for, try_with_probe
-from .recover.recreated import held_subjects
 from .send import Sender, fitted
 from .verify.restored import verify_restored
 
@@ -306,7 +306,7 @@ class Execution:
         js, job, name = self._js, self._job, self.plan.name
         metadata = {**(config.get("metadata") or {}), compare.MARKER: self._lock.marker}
         request = {"config": {**config, "metadata": metadata}, "state": self.plan.backup.state}
-        if config.get("subjects") and config["subjects"] != held_subjects(name):
+        if config.get("subjects") and config["subjects"] != HOLD.subjects(name):
             await job.replaced.reservation.end(js)  # it would be in the way of this restore too
         try:
             self.announced = True

@@ -21,7 +21,7 @@ from .._nats.model import Json
 from .._nats.release_lines import Line
 from .._repository.checks.backup import Backup
 from .._repository.errors import InvalidBackupError, RestoreError
-from .._repository.local.chain import chained, lies_between, manifest_of, open_backup, selection_in, summed
+from .._repository.local.chain import chained, lies_between, manifest_of, open_messages, selection_in, summed
 from .._repository.local.open_data import lasting_path, open_data, require_digest
 from .._repository.manifest import ConsumerRecord, up_to
 from .._repository.results import RestoreResult
@@ -232,16 +232,11 @@ def _rewritten_from(
 ) -> tuple[Snapshot, Rewritten]:
     # Imported here because they load slowly, and few restores need them.
     from .._repository.local.consumer_states import whole_snapshot  # noqa: PLC0415
-    from .._snapshot.reader import open_snapshot  # noqa: PLC0415
     from .._snapshot.rewrite.cut import rewrite  # noqa: PLC0415
 
     backup, options = job.backup, job.options
     try:
-        snapshot: Snapshot
-        if chained(backup):
-            snapshot = open_backup(backup, data, options.selection.until_ns, stop)
-        else:
-            snapshot = open_snapshot(data, stop, backup.known_bytes)
+        snapshot = open_messages(backup, data, options.selection.until_ns, stop)
         if not snapshot.knows_deleted:
             raise RestoreError(
                 f"Backup {backup.address} has no index, so deleted messages cannot be identified. Restore the entire "

@@ -15,10 +15,10 @@ from ..._nats.errors import ApiError
 from ..._nats.model import BUCKETS, Json, Listing, StreamInfo
 from ..._nats.release_lines import Line, ServerText
 from ..._nats.subjects import may_publish, overlaps
+from ..._nats.unfinished import HOLD
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import MARKER
 from ..live.configuration import before_sealing, still_relaxed
-from ..recover.recreated import held_subjects
 
 #: So many names are used for the trials of one stream, and searched for leftovers.
 TRIALS = 16
@@ -159,7 +159,7 @@ def keep_readers_out(requests: Requests, *, in_use: bool) -> Requests:
 
 def _without_subjects(requests: Requests) -> Requests:
     return dataclasses.replace(
-        requests, restore={**requests.restore, "subjects": held_subjects(requests.restore["name"])}
+        requests, restore={**requests.restore, "subjects": HOLD.subjects(requests.restore["name"])}
     )
 
 

@@ -539,12 +539,9 @@ async def _move(
 async def _reset(js: JetStream, info: StreamInfo, record: ConsumerRecord, retention: str, seq: int) -> list[Note]:
     stream = info.name
     if js.line.resets_consumers:
-        try:
+        # Some deliver policies and older servers of a mixed cluster do not allow it.
+        with contextlib.suppress(ApiError):
             await js.reset_consumer(stream, record.name, seq)
-        except ApiError:
-            # Some deliver policies and older servers of a mixed cluster do not allow it.
-            pass
-        else:
             return []
     await js.delete_consumer(stream, record.name)
     if await created_in_place(js, info, own_config(record), seq):

@@ -52,11 +52,6 @@ def consumer_went_back(record: ConsumerRecord, live: ConsumerInfo) -> bool:
     return same_birth(record.created, live.created) and delivered < int(record.delivered["stream_seq"])
 
 
-def held_subjects(name: str) -> list[str]:
-    """The subjects of a stream that no publisher shall reach."""
-    return HOLD.subjects(name)
-
-
 def held_config(config: Json) -> Json:
     """The configuration of a held stream: nobody can publish, and the metadata have its own subjects."""
     return HOLD.close(config)

@@ -18,13 +18,14 @@ from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, PermissionDeniedError, TooLargeError
 from ..._nats.model import StreamInfo, is_queue
+from ..._nats.unfinished import HOLD
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import DIFFERED, MARKER
 from ..._repository.checks.suspect import Suspicion, unkeepable
 from ..._repository.errors import VerificationError
 from ..._snapshot.removal import Rules
 from ..origins.ahead import origin_differences
-from ..recover.recreated import held_subjects, same_birth
+from ..recover.recreated import same_birth
 from .counts import Figures, adds_itself, kept_messages, new_messages, state_differences, takes_publishers
 from .missing import Compared, compare_messages, compare_time, with_deleted
 
@@ -252,7 +253,7 @@ def published_since(backup: Backup, info: StreamInfo) -> bool:
 
     A stream without its subjects has only copies.
     """
-    if info.config.get("subjects") in (None, [], held_subjects(info.name)) or not info.state.messages:
+    if info.config.get("subjects") in (None, [], HOLD.subjects(info.name)) or not info.state.messages:
         return False
     last = info.last_seq
     return last > backup.up_to or parse_ns(info.state.last_ts or ZERO) > backup.newest
