@@ -43,7 +43,7 @@ from .order import Member, end_of, restore_order
 from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
 from .origins.sources import origins, sourced
-from .origins.wait import wait_for_names
+from .origins.wait import not_checked, wait_for_names
 from .plan import look_at_target
 from .preflight.capacity import all_fit
 from .preflight.orphans import orphans_at_risk
@@ -152,17 +152,7 @@ class AccountRestore:
         try:
             notes = await self._session.run(lambda js: wait_for_names(js, names, timeout))
         except ConnectionLostError as exc:
-            notes = {
-                name: [
-                    Note(
-                        "replicas_behind",
-                        f"stream {name}: could not check its replicas and origin streams: {exc}",
-                        cause="not_checked",
-                        stream=name,
-                    )
-                ]
-                for name in names
-            }
+            notes = not_checked(names, f": {exc}")
         return [
             dataclasses.replace(result, warnings=(*result.warnings, *notes.get(result.stream, ())))
             for result in results

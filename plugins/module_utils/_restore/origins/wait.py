@@ -52,18 +52,14 @@ async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) 
     except ConnectionLostError:
         raise
     except NatsError as exc:
-        return {
-            name: [
-                Note(
-                    "replicas_behind",
-                    f"stream {name}: could not check its replicas and origin streams ({exc}).",
-                    cause="not_checked",
-                    stream=name,
-                )
-            ]
-            for name in names
-        }
+        return not_checked(names, f" ({exc}).")
     return await wait_for_streams(js, [found[name] for name in names if name in found], timeout)
+
+
+def not_checked(names: t.Iterable[str], why: str) -> dict[str, list[Note]]:
+    """The warning for each stream that could not be waited for. `why`: the end of its sentence."""
+    text = f"could not check its replicas and origin streams{why}"
+    return {one: [Note("replicas_behind", f"stream {one}: {text}", cause="not_checked", stream=one)] for one in names}
 
 
 def _electing(exc: Exception) -> bool:
