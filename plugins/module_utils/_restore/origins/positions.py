@@ -92,6 +92,7 @@ class Position:
     - `known`: false if the stream may have copied more, and nothing says how much.
     - `recorded`: up to there, its server said that it had copied.
     - `unsettled`: the run may yet replace the origin.
+    - `only_skipped`: its filter takes no message of the origin between `kept` and `seq`.
     """
 
     source: Json
@@ -103,6 +104,7 @@ class Position:
     known: bool = True
     recorded: int = 0
     unsettled: bool = False
+    only_skipped: bool = False
 
     @property
     def key(self) -> str:
@@ -132,7 +134,8 @@ class Position:
         if self.kept is None or (self.is_outdated and not self.seq):
             return {}  # if the origin really is a new stream, the server has to notice that
         had = self.kept.copied.sequence
-        moves = remembers and (self.seq < had or (self.is_outdated and not placeholder))
+        repeats = self.is_outdated and not placeholder and (self.unsettled or not self.only_skipped)
+        moves = remembers and (self.seq < had or repeats)
         header = with_position(self.kept.header, Copied(self.seq if moves else had, self.identity))
         return {} if header == self.kept.header else {self.kept.at: header}
 
@@ -220,6 +223,9 @@ async def _position(
                 new = await api.message(origin.name, end + 1, next_of=">", payload=False)
                 end = new.sequence - 1 if new else origin.last_seq
             found = dataclasses.replace(found, seq=min(found.seq, end))
+        if kept is not None and found.is_outdated and (had := kept.copied.sequence) < found.seq:
+            taken = await _after_so_many(api, origin, filters_of(source), had, found.seq, 1)
+            found = dataclasses.replace(found, only_skipped=taken == had)
     except UNSEEN:
         return dataclasses.replace(found, seq=max(found.seq, recorded))
     return found
