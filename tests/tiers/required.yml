@@ -143,6 +143,12 @@ ci:
   - integration/releases/test_stored.py::test_reports
   - integration/releases/test_stored.py::test_places[shared-1.0.0]
   - unit/test_released_interface.py::test_all_of_a_release_is_still_there
+  # Ordinary twin cases with traffic, an object store and a new backup host, and a test of their judge.
+  - integration/twin/test_sample.py::test_an_ordinary_account_survives_two_losses[1-1]
+  - integration/twin/test_sample.py::test_an_ordinary_account_survives_two_losses[11-1]
+  - integration/twin/test_sample.py::test_an_ordinary_account_survives_two_losses[23-1]
+  - integration/twin/test_sample.py::test_an_ordinary_account_survives_two_losses[163-1]
+  - integration/twin/test_planted.py::test_the_judge_catches_it[replaces_without_safety_backup-replacement]
   # Stored twin cases, MinIO and the nats CLI.
   - integration/twin/test_sample.py::test_the_twins_stay_equal_when_streams_move
   - integration/twin/test_sample.py::test_a_restored_interest_stream_does_not_copy_again_what_nobody_wanted

@@ -50,10 +50,11 @@ class Application:
         if worker:
             await worker.restart()
             async with worker:
-                while delivery := await worker.take():
-                    fails = worker.config["max_deliver"] > 0 and not succeeds(delivery.message.seq)
-                    await worker.answer(delivery, "nak" if fails else "ack")
-                    taken.append(delivery.message)
+                while batch := await worker.take_batch():
+                    for delivery in sorted(batch, key=lambda one: one.message.seq):
+                        fails = worker.config["max_deliver"] > 0 and not succeeds(delivery.message.seq)
+                        await worker.answer(delivery, "nak" if fails else "ack")
+                    taken += [one.message for one in batch]
         return taken
 
     async def connect_copies(self):

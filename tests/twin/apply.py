@@ -39,14 +39,18 @@ class ApplyStory(Story):
     """The `losses` of its cases are the edits of the declaration."""
 
     verbs = VERBS
+    repositories = ("directory",)
 
     def case(self):
+        self._add_plain_stream()
         random, case = self._random, super().case()
         count = random.choice((0, 1, 2, 2, 3, 3, 4, 5, 6))
         edits = [self._edit(random.choice(case.streams)) for _number in range(count)]
         # A stream can become a queue, which consumers without single acknowledgements do not join.
         steps = case.after + self._steps(1, 2)
         after = [one for one in steps if one["do"] != "join" or _fits_queues(one["config"])]
+        untouched = [one["name"] for one in case.streams if all(one["name"] != edit["stream"] for edit in edits)]
+        edits += [{"do": "renew", "stream": name} for name in untouched if random.random() < 0.5]
         return dataclasses.replace(case, late=[], losses=edits, after=after)
 
     def _edit(self, stream):
@@ -103,14 +107,12 @@ class _Listening(Application):
 
 
 class ApplyTwins(Twins):
-    """`outcomes`: what the run did, for the summary."""
-
     verbs = VERBS
+    busy_backup_mode = None
 
     def __init__(self, case, directory, collections_path):
         super().__init__(case, directory, collections_path)
         self.second = _Listening(self.second.system)
-        self.outcomes = []
 
     async def both(self, steps):
         for step in steps:
@@ -133,9 +135,6 @@ class ApplyTwins(Twins):
             super().compare()
         finally:
             self.first.pictures, self.second.pictures = kept
-
-    def tally(self):
-        return [*super().tally(), *(f"apply {word}" for word in self.outcomes)]
 
 
 def _overlaps(picture, config):
@@ -209,9 +208,11 @@ async def apply(twins, complete, consent):
             own = {name: value for name, value in arguments(step).items() if name != "stream"}
             EDITS[step["do"]](new, new[step["stream"]], **own)
     run = _Run(twins, before, declaration(old, new, complete))
-    result = await run.agreed(consent)
+    publisher = _publisher(twins, old, new)
+    result = await run.agreed(consent, publisher)
     if result is None:
         return
+    await twins.catch_up(publisher)
     judge = _Judge(twins, before, result)
     await judge.replicas(old, new)
     await twins.second.look()
@@ -225,6 +226,15 @@ async def apply(twins, complete, consent):
     judge.deliveries()
 
 
+def _publisher(twins, old, new):
+    """For a stream that is recreated, or else unchanged. In others, new messages would outdate the planned losses."""
+    same = {"persist_mode": None}
+    shapes = [{name: (one.config | same, one.consumers) for name, one in side.items()} for side in (old, new)]
+    edited = {name for name in old if shapes[0][name] != shapes[1].get(name)}
+    names = [name for name in old.keys() & new.keys() if not twins.with_copies([name]) & edited]
+    return twins.publisher(name for name in names if old[name].config != new[name].config) or twins.publisher(names)
+
+
 class _Run:
     """The modules: diff, check mode and apply have to say the same."""
 
@@ -234,7 +244,7 @@ class _Run:
         self._options = {**self._declared, "prune": True, "recreate": "backup", "backup_path": twins.safety}
         twins.log.append(f"declared: {account}")
 
-    async def agreed(self, consent):
+    async def agreed(self, consent, publisher):
         """The result of a green run, or None after a refusal."""
         twins = self._twins
         found = await twins.module(_DIFF, self._declared)
@@ -249,7 +259,7 @@ class _Run:
             await self._refused(planned)
             return None
         await self._untouched("check mode")
-        result = await twins.module(_APPLY, {**self._options, "prune_confirm": planned["confirm"]})
+        result = await twins.module(_APPLY, {**self._options, "prune_confirm": planned["confirm"]}, publisher=publisher)
         twins.log += [f"    {one}" for one in result.get("steps", ())]
         if result.get("failed"):
             raise Fault("apply_red", result["msg"])
@@ -260,7 +270,7 @@ class _Run:
         lost = [one for one in result["steps"] if one["lost"] and (one["consumer"] or one["action"] != "delete")]
         if lost and not self._options.get("allow_data_loss"):
             raise Fault("no_consent", lost)
-        twins.outcomes += [one["action"] for one in result["steps"]] + ["lost"] * bool(lost)
+        twins.outcomes += [f"apply {one['action']}" for one in result["steps"]] + ["apply lost"] * bool(lost)
         return result
 
     async def _check(self):
@@ -277,7 +287,7 @@ class _Run:
         harmless = all(one["do"] in _HARMLESS or one.get("policy") == "all" for one in edits)
         if not edits or (harmless and result["error"] == "would_lose_messages" and not self._has_leftovers()):
             raise Fault("refused_in_vain", result["msg"])
-        twins.outcomes.append(f"refused {result['error']}")
+        twins.outcomes.append(f"apply refused {result['error']}")
         await self._untouched("a refusal")
 
     def _has_leftovers(self):

@@ -30,6 +30,9 @@ class Case:
 
     Both twins play `early`, `middle` and `after`. Only the second plays `late`, which no restore is asked to bring
     back, and suffers the `losses`. Both play `away` between the two moves of a failback.
+
+    `traffic` seeds what the application does during module runs; with 0 it is idle. `repository` is a `directory`, an
+    object `store`, or a directory with an off-site `copy`.
     """
 
     version: str
@@ -43,6 +46,8 @@ class Case:
     after: list
     family: str = "backups"
     away: list = field(default_factory=list)
+    traffic: int = 0
+    repository: str = "directory"
 
     @classmethod
     def load(cls, path, **changes):

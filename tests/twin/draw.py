@@ -19,6 +19,7 @@ VERSIONS = ("2.12.15", "2.14.10", "2.15.3")
 
 class Story:
     verbs = VERBS
+    repositories = ("directory", "directory", "store")
 
     def __init__(self, seed, version=None, servers=None):
         self._random = random = randomness.Random(seed)
@@ -45,6 +46,12 @@ class Story:
         # At the end, each stream that takes messages gets one. Its copies must get it once.
         after = self._steps(1, 4) + [self._write(one, "a", plain=True) for one in streams if one.get("subjects")]
         return Case(self._version, self._servers, streams, early, middle, late, losses, verb, after)
+
+    def _add_plain_stream(self):
+        """Most drawn streams have a limit or a copy that rules out traffic during a run."""
+        name = f"S{len(self.account.streams) + 1}"
+        self.account.streams.append({"name": name, "subjects": [f"{name}.*"], "num_replicas": self._servers})
+        self._consumers[name] = []
 
     def _verb(self):
         random, verbs = self._random, self.verbs

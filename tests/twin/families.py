@@ -43,7 +43,9 @@ def draw(seed, version=None, servers=None, family=None):
     """The seed also chooses the version, the number of servers and the family, unless they are given."""
     # From random numbers of its own, so that a new family changes no case of another.
     family = family or random.Random(f"family {seed}").choice(sorted(FAMILIES))
-    return replace(FAMILIES[family].story(seed, version, servers).case(), family=family)
+    story, chance = FAMILIES[family].story(seed, version, servers), random.Random(f"surroundings {seed}")
+    traffic = chance.randrange(1, 1000) if chance.random() < 0.8 else 0
+    return replace(story.case(), family=family, traffic=traffic, repository=chance.choice(story.repositories))
 
 
 def play(case, collections):
@@ -56,9 +58,11 @@ def play(case, collections):
             twins.complaints = [*twins.first.system.complaints(), *twins.second.system.complaints()]
             return error
         finally:
+            await twins.inspector.system.stop()
             await twins.each(lambda app: app.system.stop())
         return None
 
-    with tempfile.TemporaryDirectory(prefix="natsops-twin-") as directory:
+    # An object store in memory is refused, and some systems have /tmp there.
+    with tempfile.TemporaryDirectory(prefix="natsops-twin-", dir="/var/tmp") as directory:
         twins = FAMILIES[case.family].twins(case, Path(directory), collections)
         return twins, asyncio.run(run(twins))

@@ -59,8 +59,18 @@ _WIDE_WARNING = _each_consumer(
     ' cause="pending_unknown", stream=name, consumer=one.name, sequences=(1, info.last_seq)))'
 )
 _LABEL = '"metadata": {"natsops.planted": "yes"}'
+_DELETION = "await delete_if_there(js, self.stream, now)"
 
 PLANTED = {
+    "replaces_without_safety_backup": Patch(
+        "_restore/safety_backup.py", " or (self.options.safety_backup and info.state.last_seq > 0)", ""
+    ),
+    "fence_can_be_lifted": Patch(
+        "_restore/safety_backup.py", _DELETION, f"await self.reservation.end(js); {_DELETION}"
+    ),
+    "partial_merge_releases_set": Patch("_repository/checks/recovery.py", "one.completes(backup) for", "True for"),
+    "backup_keeps_site_fence": Patch("_nats/unfinished.py", "_without_markers(unfenced_config(config))", "config"),
+    "copy_drops_merge_log": Patch("_repository/transfer.py", "merge_log.all_logs(source.public_records)", "{}"),
     "skips_unread": _after_verification(_SKIP),
     "skips_unread_and_warns": _after_verification(_SKIP, _EXCUSE),
     "warns_needlessly": _after_verification(_EXCUSE),

@@ -127,6 +127,13 @@ def _declared_twice(scene, warning):
     return scene.clustered and scene.line >= (2, 15) and warning.stream in scene.twins.declared_twice
 
 
+@_COMMON.rule("new_messages")
+def _published_meanwhile(scene, warning):
+    publisher = scene.twins.traffic.publisher
+    busy = publisher and warning.stream in scene.twins.with_copies([publisher.stream])
+    return busy and warning.messages <= len(publisher.writes)
+
+
 ORDINARY_RESTORE, ORDINARY_MERGE = Rules(_COMMON), Rules(_COMMON)
 
 

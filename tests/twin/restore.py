@@ -21,7 +21,7 @@ async def restore(twins, moment, on_conflict, **which):
 
     If the run leaves a conflict, the operator replaces that stream. So the application goes on with all of them.
     """
-    options = {"path": twins.repository, "safety_path": twins.safety, "on_conflict": on_conflict, **which}
+    options = {"path": twins.host.source, "safety_path": twins.safety, "on_conflict": on_conflict, **which}
     verdicts = await _run(twins, moment, options, {})
     if left := [name for name, one in verdicts.items() if one.in_conflict]:
         chosen = sorted(twins.with_copies(left) & moment.saved.keys())

@@ -154,6 +154,23 @@ async def purge_forgets_nak(c):
 
 
 @bug()
+async def redelivery_order_forgotten(c):
+    """Messages are redelivered in the order of their NAKs. A snapshot does not keep that order."""
+    await c.stream()
+    await c.consumer()
+    await c.publish("ab")
+    pending, subjects = [await c.take(), await c.take()], []
+    for restores in (False, True):
+        await c.system.request(pending[1].reply, b"-NAK")
+        if restores:
+            await c.snapshot_and_restore()
+        for message in pending:
+            await c.system.request(message.reply, b"-NAK")
+        subjects += [(await c.take()).subject, (await c.take()).subject]
+    return subjects == ["S.b", "S.a", "S.a", "S.b"]
+
+
+@bug()
 async def purge_forgets_given_up(c):
     """After a purge of other messages, a consumer forgets the job that reached `max_deliver`. Nothing then holds it."""
     await c.stream(retention="interest")
@@ -363,6 +380,22 @@ async def copy_takes_jobs(c):
     await c.copy()
     await c.publish("a")
     return await c.reaches(messages=0)
+
+
+@bug(V12, servers=3)
+async def copy_purges_replica(c):
+    """The server from which a copy reads a replicated interest stream purges its replica, when it next checks."""
+    await c.stream(retention="interest", num_replicas=3)
+    await c.consumer()
+    await c.publish("abc")
+    await c.copy()
+
+    async def purged():
+        await c.system.ask("STREAM.LEADER.STEPDOWN.S")
+        await asyncio.sleep(1)
+        return 0 in await c.system.held_by_replicas("S")
+
+    return await soon(purged)
 
 
 @bug(V12)

@@ -36,6 +36,10 @@ def _smaller(case):
     if case.servers > 1:
         streams = [_without(one, "num_replicas", "placement") for one in case.streams]
         yield "servers", replace(case, servers=1, streams=streams)
+    if case.traffic:
+        yield "traffic", replace(case, traffic=0)
+    if case.repository != "directory":
+        yield "repository", replace(case, repository="directory")
     for stream in reversed(case.streams) if len(case.streams) > 1 else ():
         yield stream["name"], _without_stream(case, stream["name"])
     for parts in (1, 2, 4, 1000):

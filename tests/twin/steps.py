@@ -28,7 +28,7 @@ def step(function):
     return function
 
 
-def _subject(app, stream, key):
+def subject_of(stream, key):
     return f"$KV.{stream[3:]}.{key}" if stream.startswith("KV_") else f"{stream}.{key}"
 
 
@@ -61,12 +61,12 @@ async def publish(app, stream, key, text, size=0, headers=None, expect="", messa
         "wrong": {"Nats-Expected-Last-Sequence": "999999"},
     }.get(expect, {})
     headers = {**(headers or {}), **expectation, **({"Nats-Msg-Id": message_id} if message_id else {})}
-    return await _send(app, stream, _subject(app, stream, key), text.encode().ljust(size, b"."), headers)
+    return await _send(app, stream, subject_of(stream, key), text.encode().ljust(size, b"."), headers)
 
 
 @step
 async def count(app, stream, key, by):
-    return await _send(app, stream, _subject(app, stream, key), b"", {"Nats-Incr": f"{by:+}"})
+    return await _send(app, stream, subject_of(stream, key), b"", {"Nats-Incr": f"{by:+}"})
 
 
 @step

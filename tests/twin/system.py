@@ -56,8 +56,8 @@ async def until(condition, kind, what):
 class System:
     """`hidden`: streams that are never at rest. They are in no pictures."""
 
-    def __init__(self, name, version, servers):
-        self.name = name
+    def __init__(self, name, version, servers, server_name="n1"):
+        self.name, self._server_name = name, server_name
         self.endpoint = self.client = self.js = self._reader = None
         self._options = Options(version=version, tags=TAGS)
         self._servers = servers
@@ -71,7 +71,8 @@ class System:
 
     async def start(self):
         """New servers with empty disks."""
-        self.endpoint = Cluster(self._options, size=self._servers) if self._servers > 1 else Server(self._options)
+        options, size = self._options, self._servers
+        self.endpoint = Cluster(options, size=size) if size > 1 else Server(options, name=self._server_name)
         await asyncio.to_thread(self.endpoint.start)
         await self.connect(self.endpoint)
 

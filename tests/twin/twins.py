@@ -7,19 +7,24 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import contextlib
 import copy
 import dataclasses
+import random
 
-from servers.ansible import run_module
+from servers.ansible import collections_path, run_module
 from servers.oracle import OracleError
 
 from .application import Application
 from .case import Fault, Void, arguments
 from .excuses import Excuses
+from .host import BackupHost
+from .inspector import Inspector, require_messages
 from .losses import LOSSES
-from .picture import declared, differences, fields_of, filters_of, message_differences, origins
+from .picture import SECOND, declared, differences, fields_of, filters_of, message_differences, origins
 from .reasons import BACKUP, Scene
 from .system import System, until
+from .traffic import Publisher, Traffic, keys_for
 from .verbs import VERBS
 
 READER = {"ack_policy": "flow_control"}
@@ -60,17 +65,20 @@ class Twins:
 
     `reborn`: for each stream that was created again, the memories of its workers from before. `lost`: streams that a
     backup may miss. `incremental`: whether a backup can have increments. `backed_up`: each stream at its last backup.
+    `traffic`: that of the last run which could change streams. `outcomes`: what happened, for the summary.
     """
 
     verbs = VERBS
     backup_rules = BACKUP
+    busy_backup_mode = "auto"
 
     def __init__(self, case, directory, collections):
         self.case = case
         self.first, self.second = (
             Application(System(name, case.version, case.servers)) for name in ("first", "second")
         )
-        self.repository = str(directory / "backups" / "APP")
+        self.host, self.inspector = BackupHost(self, directory), Inspector(self)
+        self.traffic, self._busy_runs, self.outcomes = None, 0, []
         self.safety = str(directory / "safety")
         self.played_alone = []
         self.excuses = Excuses()
@@ -78,7 +86,8 @@ class Twins:
         self.backed_up, self._needless, self._judged = {}, [], {}
         self.log, self.complaints = [], []
         self._saved, self._touched = set(), False
-        self._environment = {"PYTHONPATH": str(collections)}
+        # With the default environment, modules are forked from the same process as those of other tests.
+        self._environment = {} if collections == collections_path() else {"PYTHONPATH": str(collections)}
 
     async def play(self):
         await self.each(lambda app: app.system.start())
@@ -90,10 +99,13 @@ class Twins:
                 raise
             raise Void(f"before any module has run: {fault}") from fault
         await self.story()
+        await self.inspector.check_safety_backups()
         if self._needless:
             raise self._needless[0]
 
     async def story(self):
+        if mode := self.busy_backup_mode:
+            await self.busy_backup(mode)
         await self.verbs[self.case.verb["do"]][0](self, **arguments(self.case.verb))
         assert not self.second.apart, f"the verb has left out {self.second.apart}"
         await self.drain()
@@ -125,6 +137,9 @@ class Twins:
         for config in self.case.streams:
             found |= {config["name"] for entry in origins(config) if entry["name"] in found}
         return found
+
+    def uncopied(self, names):
+        return [name for name in names if self.with_copies([name]) == {name}]
 
     def loosen(self, names):
         """With their copies, and with the queues that they read."""
@@ -189,21 +204,89 @@ class Twins:
         self.log.append(f"{name}: {result.get('msg')}")
         return result
 
-    async def module(self, name, options, *, connects=True, check=False):
+    def publisher(self, names, system=None):
+        """For one of these streams, if the case has traffic. Its copies must keep all messages too."""
+        pictures = self.first.pictures
+        names = [name for name in sorted(names) if name in pictures.keys() - self.loose and keys_for(pictures[name])]
+        names = [name for name in names if all(_keeps_all(pictures, name, one) for one in self.with_copies([name]))]
+        if not (names and self.case.traffic):
+            return None
+        self._busy_runs += 1
+        seed = f"{self.case.traffic}-{self._busy_runs}"
+        name = random.Random(f"stream {seed}").choice(names)
+        old = self.second.pictures.get(name, pictures[name])
+        return Publisher(system or self.second.system, old, pictures[name], seed, self.log)
+
+    async def run_observed(self, name, options, publisher, origin=None):
+        """Run a module while `publisher` works, and note what it deletes. For a site module, that is on `origin`."""
+        before = self.second.pictures
+        self.traffic = traffic = Traffic(set(before), publisher)
+        with contextlib.ExitStack() as stack:
+            options = stack.enter_context(traffic.gated(options, None if origin else self.second.system))
+            if origin and origin.client:
+                options["origin"] = stack.enter_context(traffic.gated(options["origin"], origin))
+            result = await self.run(name, options)
+        self.outcomes += [f"busy {name.partition('_')[2]}"] if publisher else []
+        if result.get("error") in (None, "stream_exists"):
+            self.inspector.expect_safety_backups(result, before, traffic.deleted)
+        return result
+
+    async def catch_up(self, publisher, *, replaced=False):
+        """The first twin gets the messages that the second has acknowledged. The second must still have them.
+
+        If the stream was `replaced`, those before its deletion belong in the safety backup instead.
+        """
+        if not publisher:
+            return
+        name, second = publisher.stream, self.second
+        second.system.forget()
+        stored = {one.data for one in (await second.look())[name].messages.values()}
+        before = self.first.pictures
+        writes = [one for one in publisher.writes if not (replaced and one.to_deleted)]
+        for one in (one for one in writes if one.acknowledged or one.text.encode() in stored):
+            await self.first.do({"do": "publish", "stream": name, "key": one.key, "text": one.text})
+        kept = {one.data for one in self.first.pictures[name].messages.values()}
+        if lost := [one.text for one in writes if one.text.encode() in kept - stored]:
+            raise Fault("acknowledged_lost", f"{name} lacks {len(lost)} of {len(writes)} new messages: {lost}")
+        await second.rest(before)
+
+    async def busy_backup(self, mode):
+        """A backup during which the application publishes has the stream as it was at one time of the run."""
+        await self.moment()
+        before = self.second.pictures
+        publisher = self.publisher(name for name, one in before.items() if one.config["storage"] == "file")
+        if not publisher:
+            return
+        name, backup = publisher.stream, await self.backup(mode, publisher)
+        found = await self.inspector.from_set("backup_untrue", name, self.host.durable, backup.result["set"])
+        end, live = max(found.last_seq, before[name].last_seq), backup.pictures[name]
+        require_messages("backup_untrue", {seq: one for seq, one in live.messages.items() if seq <= end}, found)
+        require_messages("backup_untrue", found.messages, live)
+        self.compare()
+
+    def forget_chains(self):
+        """The next incremental backup may be a full one."""
+        self._saved = set()
+
+    async def module(self, name, options, *, connects=True, check=False, publisher=None):
         """Run a module of the collection against the second twin."""
-        connection = self.second.system.endpoint.connection() if connects else {}
-        result = await self.run(name, {**options, **connection, "result_file": "none"}, check)
+        options = {**options, **(self.second.system.endpoint.connection() if connects else {}), "result_file": "none"}
+        observed = connects and not check
+        result = await (self.run_observed(name, options, publisher) if observed else self.run(name, options, check))
         for one in result.get("streams", ()):
             self.log.append(f"    {one['stream']} {one['status']} {one.get('reason', '')}")
         self.log += [f"    warning: {one}" for one in result.get("warning_details") or result.get("warnings", ())]
         return result
 
-    async def backup(self, mode, **more):
+    async def backup(self, mode, publisher=None, **more):
         ticked = frozenset(name for name, one in self.second.pictures.items() if one.ticking)
-        options = {"path": self.repository, "sets": True, "mode": mode, **more}
-        result = await self.module("jetstream_account_backup", options)
+        options = {**self.host.backup_options, "mode": mode, **more}
+        result = await self.module("jetstream_account_backup", options, publisher=publisher)
         if result.get("failed"):
             raise Fault("backup_red", result["msg"])
+        await self.catch_up(publisher)
+        await self.host.after_backup(result, more.get("given_up", []))
+        moving = ticked | self.with_copies([publisher.stream] if publisher else [])
         moment = dataclasses.replace(await self.moment(), result=result, ticked=ticked)
         self.admit(self.backup_rules, result, Scene(self, moment, moment.pictures, options))
         self.backed_up |= moment.pictures
@@ -214,7 +297,7 @@ class Twins:
                 picture.config["storage"] == "memory" and "stream_skipped" in result["warning_kinds"]
             ):
                 raise Fault("backup_untrue", f"{name} was left out")
-            if entry and name not in ticked and entry["messages"] != len(picture.messages):
+            if entry and name not in moving and entry["messages"] != len(picture.messages):
                 raise Fault("backup_untrue", f"{entry['messages']} messages of {name}, not {len(picture.messages)}")
             whole = entry and entry["status"] == "transferred" and "new_messages" not in entry
             if whole and mode == "incremental" and name in self._saved - self.lost and "warning_kinds" not in entry:
@@ -302,7 +385,7 @@ class Twins:
         # A job that comes again ends as it did before. So the twins are equal again afterwards.
         found = await self.second.drain(stream, consumer, lambda seq: seq in first.finished or seq not in first.seen)
         self.log.append(f"drained {stream} > {consumer}: {[one.seq for one in found]}")
-        what = f"{stream} > {consumer} delivers {[one.seq for one in found]} instead of {[one.seq for one in wanted]}"
+        what = describe_drain(stream, consumer, wanted, found)
         if stream in self.loose:
             # A counter can have the same value twice. What an earlier drain has judged does not count.
             fresh = (one.content() for seq, one in held.items() if seq > self._judged.get((stream, consumer), 0))
@@ -315,8 +398,7 @@ class Twins:
             if any((one.subject, one.data) in same - got for one in wanted):
                 raise Fault("work_lost", what)
             return
-        if set(wanted) - set(found):
-            raise Fault("work_lost", what)
+        require_work(stream, consumer, wanted, found, had)
         extra = {one.seq for one in set(found) - set(wanted)}
         if extra - had:
             raise Fault("work_invented", f"{what}, and it never had {sorted(extra - had)}")
@@ -344,6 +426,7 @@ class Twins:
     def tally(self):
         """How strictly each stream was compared after the verb, and which warnings have excused something."""
         streams = [f"streams {'loose' if name in self.loose else 'equal'}" for name in self.first.pictures]
+        streams += [*self.outcomes, f"repository {self.case.repository}"]
         return streams + [f"excused by {one.code}/{one.cause}" for one in self.excuses.used]
 
     def _without_forgotten_id(self, step):
@@ -354,6 +437,29 @@ class Twins:
         sent = {one.get("message_id") for one in (*self.case.early, *self.case.middle, *self.case.away)}
         forgot = step["stream"] in self.loose or step["message_id"] in sent - held
         return {key: value for key, value in step.items() if key != "message_id"} if forgot else step
+
+
+def describe_drain(stream, consumer, wanted, found):
+    return f"{stream} > {consumer} delivers {[one.seq for one in found]} instead of {[one.seq for one in wanted]}"
+
+
+def require_work(stream, consumer, wanted, found, had):
+    """A drain has all messages of its twin. Those that the worker never `had` come in order; redeliveries have none."""
+    what = describe_drain(stream, consumer, wanted, found)
+    sides = [{one.seq: one for one in side} for side in (wanted, found)]
+    if sides[0].keys() - sides[1].keys():
+        raise Fault("work_lost", what)
+    if odd := [one for one in found if sides[0].get(one.seq, one) != one]:
+        raise Fault("work_differs", f"{stream} > {consumer} delivers {odd[0]} instead of {sides[0][odd[0].seq]}")
+    new = sides[0].keys() - had
+    if [seq for seq in sides[0] if seq in new] != [seq for seq in sides[1] if seq in new]:
+        raise Fault("work_reordered", what)
+
+
+def _keeps_all(pictures, origin, name):
+    """Whether a stream ends up the same, however fast it copies."""
+    copy = pictures.get(name)
+    return name == origin or not copy or not (copy.queue or pictures[origin].queue or copy.config["max_age"] == SECOND)
 
 
 async def _renew(app, configs):

@@ -93,7 +93,7 @@ async def drill(twins, mode):
     await twins.backup(mode)
     await twins.both(twins.case.middle)
     backup = await twins.backup(mode)
-    options = {"path": twins.repository, "moments": 2, "server_binary": str(nats_server(twins.case.version))}
+    options = {"path": twins.host.source, "moments": 2, "server_binary": str(nats_server(twins.case.version))}
     result = await twins.module("jetstream_backup_drill", options, connects=False)
     if not backup.saved:
         if result.get("error") != "path_not_backup":

@@ -101,6 +101,16 @@ class Worker:
             self.memory.counts[delivery.message.seq] = delivery.count
         return delivery
 
+    async def take_batch(self):
+        """One delivery, or with `ack_policy: all` all that are due.
+
+        Server bug `redelivery_order_forgotten`: the first acknowledgement would finish other messages on each twin.
+        """
+        batch = []
+        while (not batch or self.config["ack_policy"] == "all") and (delivery := await self.take()):
+            batch.append(delivery)
+        return batch
+
     async def answer(self, delivery, word):
         """`ack`, `nak`, `term`, or `hold` for no answer."""
         seq, memory, policy = delivery.message.seq, self.memory, self.config["ack_policy"]

@@ -42,6 +42,12 @@ def ordinary(loss, streams=(ORIGIN,), **verb):
     return case("ordinary", {**RESTORE, **verb, "then": RESTORE}, {"do": loss, "stream": "S1", "round": 1}, streams)
 
 
+def busy(how, step):
+    """With this seed, the application acts right before the deletion."""
+    verb = {"do": how, "mode": "full", "restart": "at once", "then": RESTORE}
+    return replace(case("ordinary", verb, None), losses=[], late=[{**step, "stream": "S1", "round": 1}], traffic=8)
+
+
 CASES = {
     "backups": case("backups", FULL, GONE),
     # In these two, the planted warnings are true. They still excuse nothing beyond their bounds.
@@ -53,10 +59,26 @@ CASES = {
     "merge": ordinary("purged", do="merge", busy=False),
     "late merge": ordinary("created_again", do="merge", busy=False, noticed_late=True),
     "within limits": ordinary("created_again", [ORIGIN | {"max_msgs": 5}], do="merge", busy=False, noticed_late=True),
+    "replacement": busy("replacement", {"do": "purge"}),
+    "recreation": busy("recreation", {"do": "edit", "change": {"deny_purge": True}}),
+    "new host": replace(
+        ordinary("created_again", do="merge", busy=False, in_parts=True, new_host=True), repository="copy"
+    ),
+    "copied queue": replace(
+        ordinary("purged", [ORIGIN | {"retention": "workqueue"}], do="merge", busy=False), repository="copy"
+    ),
+    "failback": case("sites", {"do": "failback", "origin": "alive"}, GONE),
     "mirror": MIRROR,
     "unread mirror": replace(MIRROR, early=[one for one in MIRROR.early if one["do"] != "work"]),
 }
 CAUGHT = [
+    ("replaces_without_safety_backup", "replacement", "safety_backup_missing: S1"),
+    ("fence_can_be_lifted", "replacement", r"safety_backup_differs: S1: message \d+: nothing"),
+    ("fence_can_be_lifted", "recreation", "acknowledged_lost: S1 lacks 1 of"),
+    ("partial_merge_releases_set", "new host", "backup_lost: S1"),
+    ("backup_keeps_site_fence", "failback", "safety_backup_differs: S1: .*FENCED"),
+    ("copy_drops_merge_log", "copied queue", "second_run: .*3 messages"),
+    ("loses_message", "replacement", "backup_untrue: S1: message 1: nothing"),
     ("skips_unread", "backups", r"work_lost: S1 > w delivers \[\] instead of \[3, 4, 5\]"),
     ("skips_unread_and_warns", "backups", "work_lost: S1 > w"),
     ("skips_unread_and_warns", "restore", "work_lost: S1 > w"),

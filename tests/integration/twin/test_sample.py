@@ -27,11 +27,11 @@ def test_the_twins_stay_equal(seed, servers):
     assert error is None, f"{report(case, twins, error)}\nShrink it: {replay}"
 
 
-# At commit f58c5f7, the application cannot declare a merged stream (1, 11) or a restored sourcing stream (5, 13).
+# In release 1.2.0, a recreation loses acknowledged messages (1, 16, 23), and a prune the last backup (11, 69, 163).
 @pytest.mark.parametrize(
     ("seed", "servers"),
     [
-        *((one, 1) for one in (1, 5, 10, 11, 13, 48)),
+        *((one, 1) for one in (1, 5, 11, 12, 16, 23, 69, 163)),
         *(pytest.param(one, 3, marks=pytest.mark.slow) for one in (116, 1698)),
     ],
 )
@@ -103,6 +103,14 @@ def test_it_also_warns_after_an_incremental_backup():
 
 def test_accepting_the_loss_after_a_partial_merge_releases_the_backup_set():
     require_equal_twins("merge-over-limit")
+
+
+def test_the_order_of_redeliveries_does_not_matter_with_ack_policy_all():
+    require_equal_twins("ack-all-order")
+
+
+def test_a_promotion_keeps_the_source_sequence_of_the_last_message_that_a_filter_took():
+    require_equal_twins("filtered-source")
 
 
 def require_equal_twins(name, **changes):

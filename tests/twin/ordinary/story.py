@@ -17,6 +17,7 @@ from .twins import VERBS
 
 class OrdinaryStory:
     verbs = VERBS
+    repositories = ("directory", "store", "copy", "copy")
 
     def __init__(self, seed, version=None, servers=None):
         self._random = random = randomness.Random(seed)
@@ -76,7 +77,7 @@ class OrdinaryStory:
         early += [self._put(one, key) for one in self._writable() for key in KEYS]
         phases, rounds = {phase: [] for phase in ("middle", "late", "losses", "away", "after")}, []
         for number in (1, 2):
-            how = random.choice(list(VERBS))
+            how = random.choices(list(VERBS), [weight for _function, weight, _choices in VERBS.values()])[0]
             rounds.append({"do": how, **{name: random.choice(values) for name, values in VERBS[how][2].items()}})
             drawn = {"middle": self._steps(3 - number, 4), **getattr(self, f"_before_{how}")()}
             drawn["after"] = self._steps(0, 2)
@@ -108,13 +109,18 @@ class OrdinaryStory:
                 losses.append({"do": self._random.choice(kinds), "stream": stream["name"]})
         return {"late": late, "losses": sorted(losses, key=lambda one: one["do"] != "purged")}
 
+    def _before_recreation(self):
+        """A bad deployment sets a field that no update can unset."""
+        step = {"do": "edit", "change": {"deny_purge": True}}
+        return {"late": [{**step, "stream": one["name"]} for one in self._hit() if not one.get("allow_rollup_hdrs")]}
+
     def _before_merge(self):
         """A stream that copies, or is copied, is only purged: in a new life, its copies have no twin's sequences."""
         random, losses = self._random, []
         copied = {entry["name"] for one in self._streams for entry in origins(one)}
         for stream in self._hit():
             linked = origins(stream) or stream["name"] in copied
-            kind = "purged" if linked else random.choice(("purged", "created_again"))
+            kind = "purged" if linked else random.choice(("purged", "created_again", "created_again"))
             losses.append({"do": kind, "stream": stream["name"]})
         away = [self._put(one, key) for one in self._writable() for key in random.sample(KEYS, random.randint(0, 2))]
         return {"losses": losses, "away": away}

@@ -10,12 +10,13 @@ import copy
 from dataclasses import replace
 
 from ..case import Fault, arguments
+from ..inspector import require_messages
 from ..reasons import ORDINARY_BACKUP, ORDINARY_MERGE, ORDINARY_RESTORE, Scene
-from ..twins import Twins
+from ..twins import Twins, describe_drain, require_work
 from ..verbs import verb
 
 VERBS = {}
-_CHOICES = {"mode": ("full", "incremental"), "restart": ("at once", "later")}
+_CHOICES = {"mode": ("full", "incremental"), "restart": ("at once", "later"), "new_host": (False, True)}
 _RARELY = (False, False, False, True)
 
 
@@ -45,13 +46,18 @@ class OrdinaryTwins(Twins):
             await self._play_round(one["do"], **arguments(one))
         await self.backup(second["mode"])
 
-    async def _play_round(self, how, mode, restart, **options):
+    async def _play_round(self, how, mode, restart, new_host=False, **options):
+        await self.busy_backup(mode)
         await self.both(self.steps("middle"))
         backup = await self.backup(mode)
         if self._round > 1:
             await self._prune(backup)
-        await VERBS[how][0](self, backup, **options)
-        self.lost, self.reborn, self._saved = set(), {}, set()
+        self.host.source = self.host.repository
+        if new_host:
+            await self.host.replace()
+        repeat = await VERBS[how][0](self, backup, **options)
+        self.lost, self.reborn = set(), {}
+        self.forget_chains()
         await self._remove_starts()
         await self.each(lambda app: self.declare(app, "create"))
         for name, picture in self.first.pictures.items():
@@ -60,6 +66,8 @@ class OrdinaryTwins(Twins):
         await (self._restart() if restart == "at once" else self.each(lambda app: app.connect_copies()))
         await self.drain()
         self.excuses.revoke("work_again")
+        if repeat:
+            await self._repeat(backup, repeat)
         await self.both(self.steps("after"))
         if restart == "later":
             await self._restart()
@@ -68,9 +76,38 @@ class OrdinaryTwins(Twins):
 
     async def _prune(self, backup):
         """Everything was recovered, so no older set needs protection."""
-        result = await self.run("jetstream_backup_prune", {"path": self.repository, "keep_last": 1})
-        if result.get("failed") or [one["set"] for one in result["kept"]] != [backup.result["set"]]:
-            raise Fault("prune_untrue", f"{result.get('msg')} It keeps {result.get('kept')}")
+        for path, kept in (await self.host.prune()).items():
+            if kept != [backup.result["set"]]:
+                raise Fault("prune_untrue", f"{path} keeps {kept}")
+
+    async def scheduled_job(self, backup, names):
+        """A backup, its copy and a prune, while these streams lack messages. Those must remain restorable."""
+        self.lost = set(names)
+        await self.backup("incremental")
+        missing = {name: self.missing(name, backup) for name in sorted(names)}
+        # Nothing protects the backup of a purged stream, and the operator still needs it.
+        if any(missing.values()) or self.lost - self.second.pictures.keys():
+            await self.host.prune()
+        for name in filter(missing.get, missing):
+            found = await self.inspector.from_set("backup_lost", name, self.host.durable, backup.result["set"])
+            require_messages("backup_lost", missing[name], found)
+            self.outcomes.append("protected sets restored")
+
+    def missing(self, name, backup):
+        """The messages of a backup that only the first twin has."""
+        live = self.second.pictures.get(name)
+        held, wanted = live.messages if live else {}, self.first.pictures[name].messages
+        return {
+            seq: one for seq, one in backup.pictures[name].messages.items() if seq in wanted and held.get(seq) != one
+        }
+
+    async def _repeat(self, backup, options):
+        """The workers have finished all jobs. The same merge returns none, also from a copy on another host."""
+        await self.host.copy()
+        options |= {"path": self.host.durable, "safety_path": f"{self.safety}-other", "set": backup.result["set"]}
+        result = await self.module("jetstream_account_restore", options)
+        if result.get("failed") or result["changed"]:
+            raise Fault("second_run", result["msg"])
 
     async def _remove_starts(self):
         """Follow the warning about `opt_start_seq`: remove it once the stream has copied a new message."""
@@ -102,13 +139,18 @@ class OrdinaryTwins(Twins):
                 own = {name: found.get(name) for name in ("metadata", "sources")}
                 raise Fault("declaration_fails", f"{subject} ({action}): {answer['error']}. The stream has {own}")
 
-    async def recover(self, backup, rules, **options):
-        """The pictures that this leaves are from before the application declares anything."""
-        options |= {"path": self.repository, "safety_path": self.safety, "set": backup.result["set"]}
-        before = await self.second.look()
-        result = await self.module("jetstream_account_restore", options)
+    async def recover(self, backup, rules, busy, **options):
+        options |= {"path": self.host.source, "safety_path": self.safety, "set": backup.result["set"]}
+        await self.change("jetstream_account_restore", options, backup, rules, busy)
+
+    async def change(self, module, options, backup, rules, busy):
+        """Run a module while the application publishes to one of the streams in `busy`."""
+        before, publisher = dict(await self.second.look()), self.publisher(busy)
+        result = await self.module(module, options, publisher=publisher)
         if result.get("failed"):
             raise Fault("restore_red", result["msg"])
+        if last := publisher and self.traffic.deleted.get(publisher.stream):
+            before[publisher.stream] = replace(last, config=before[publisher.stream].config)
         self.second.system.forget()
         self.second.apart.clear()
         await self.second.look()
@@ -116,19 +158,23 @@ class OrdinaryTwins(Twins):
         self.second.memories = copy.deepcopy(self.first.memories)
         self.second.history.clear()
         self.second.ends.clear()
-        for name, saved in backup.pictures.items():
-            now = self.second.pictures.get(name)
+        await self.catch_up(publisher, replaced=options.get("on_conflict") == "replace")
+        for name in options.get("streams", backup.pictures):
+            saved, now = backup.pictures[name], self.second.pictures.get(name)
             if not now:
                 raise Fault("streams_differ", f"{name} is missing")
             if any(now.messages.get(seq, one).time != one.time for seq, one in saved.messages.items()):
                 raise Fault("messages_differ", f"{name}: the messages have other times than in the backup")
 
     async def _drain(self, stream, consumer):
+        # What the worker took before a merge has overtaken the restored messages.
+        had = self.first.memories[stream, consumer].seen | {one.seq for one in self.taken.get((stream, consumer), ())}
         wanted = collections.Counter(await self.drain_first(stream, consumer))
         came = self.taken.pop((stream, consumer), []) + await self.second.drain(stream, consumer, lambda seq: True)
         found = collections.Counter(came)
-        what = f"{stream} > {consumer} delivers {[one.seq for one in came]} instead of {[one.seq for one in wanted]}"
+        what = describe_drain(stream, consumer, wanted, came)
         self.log.append(f"drained {stream} > {consumer}: {[one.seq for one in came]}")
+        require_work(stream, consumer, wanted, came, had)
         if wanted - found:
             raise Fault("work_lost", what)
         again = {one.seq for one in found - wanted} - self.requested.pop((stream, consumer), set())
@@ -141,23 +187,35 @@ class OrdinaryTwins(Twins):
 async def restore(twins, backup, noticed_late):
     """`noticed_late`: the scheduled backup and its prune run between the loss and the recovery."""
     await twins.suffer(twins.steps("losses"))
+    gone = backup.pictures.keys() - twins.second.pictures.keys()
     if noticed_late and twins.second.pictures:
-        twins.lost = backup.pictures.keys() - twins.second.pictures.keys()
-        await twins.backup("incremental")
-        await twins.run("jetstream_backup_prune", {"path": twins.repository, "keep_last": 1})
-    await twins.recover(backup, ORDINARY_RESTORE)
+        await twins.scheduled_job(backup, gone)
+    await twins.recover(backup, ORDINARY_RESTORE, twins.uncopied(gone))
 
 
 @verb(1, VERBS, **_CHOICES)
 async def replacement(twins, backup):
     await twins.alone(twins.steps("late"))
     await twins.suffer(twins.steps("losses"))
-    await twins.recover(backup, ORDINARY_RESTORE, on_conflict="replace")
+    await twins.recover(backup, ORDINARY_RESTORE, twins.uncopied(backup.pictures), on_conflict="replace")
 
 
-@verb(1, VERBS, **_CHOICES, busy=(False, True), noticed_late=_RARELY)
-async def merge(twins, backup, busy, noticed_late):
-    """The application goes on after the loss. `busy`: so do its workers."""
+@verb(1, VERBS, **_CHOICES)
+async def recreation(twins, backup):
+    """An apply takes back a change that needs a new stream."""
+    await twins.alone(twins.steps("late"))
+    if names := [one["stream"] for one in twins.steps("late")]:
+        declared = {"streams": [{"name": name, "deny_purge": False} for name in names], "purge_unset": False}
+        options = {"declared": declared, "recreate": "backup", "backup_path": twins.safety}
+        await twins.change("jetstream_account_apply", options, backup, ORDINARY_RESTORE, names)
+
+
+@verb(2, VERBS, **_CHOICES, busy=(False, True), noticed_late=(False, True), in_parts=(False, True, True))
+async def merge(twins, backup, busy, noticed_late, in_parts=False):
+    """The application goes on after the loss. `busy`: so do its workers. Returns the options that repeat the merge.
+
+    `in_parts`: a recreated stream first gets only its newest lost message back, and the scheduled job runs.
+    """
     second, reborn = twins.second, twins.reborn
     await twins.suffer(twins.steps("losses"))
     # A backup without messages has nothing to merge, so the stream keeps its new sequences. Its twin begins again too.
@@ -181,21 +239,22 @@ async def merge(twins, backup, busy, noticed_late):
             twins.taken[name, consumer] = [replace(one, seq=one.seq + offset) for one in came]
     await second.rest(second.pictures)
     if noticed_late:
-        twins.lost = set(reborn)
-        await twins.backup("incremental")
+        await twins.scheduled_job(backup, reborn)
     live = second.pictures
     # What a limit has removed on the first twin stays out, and that needs consent.
     with_limits = {
         one["name"] for one in twins.case.streams if "max_msgs" in one or one.get("max_msgs_per_subject", 0) > 1
     }
-    limited = bool(with_limits)
-    await twins.recover(backup, ORDINARY_MERGE, on_conflict="merge", allow_data_loss=limited)
+    options = {"on_conflict": "merge", "allow_data_loss": bool(with_limits)}
+    if in_parts and (name := next((one for one in sorted(reborn) if twins.missing(one, backup)), None)):
+        since = max(twins.missing(name, backup))
+        await twins.recover(backup, ORDINARY_MERGE, [name], **options, streams=[name], since=since)
+        await twins.scheduled_job(backup, reborn)
+    await twins.recover(backup, ORDINARY_MERGE, live, **options)
     # The operator follows the warning about skipped work, so in the end none may be lost.
     if skipped := [name for name in live if twins.excuses.granted("work_lost", name)]:
         twins.excuses.revoke("work_lost")
-        await twins.recover(
-            backup, ORDINARY_MERGE, on_conflict="merge", redeliver=True, allow_data_loss=limited, streams=skipped
-        )
+        await twins.recover(backup, ORDINARY_MERGE, skipped, **options, redeliver=True, streams=skipped)
         for name in skipped:
             returned = backup.pictures[name].messages.keys() - live[name].messages.keys()
             twins.requested |= {(name, consumer): returned for consumer in live[name].consumers}
@@ -207,3 +266,6 @@ async def merge(twins, backup, busy, noticed_late):
     ]
     if partial:
         await twins.backup("full", given_up=sorted(partial))
+    # In a queue that had lost nothing, no merge can tell finished jobs from purged ones.
+    hit = sorted({one["stream"] for one in twins.steps("losses")} - drained)
+    return hit and {**options, "streams": hit}

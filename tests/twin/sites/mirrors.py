@@ -37,8 +37,9 @@ def _stored(twins, picture):
     return {one.seq: as_stored(as_mirrored(one)) for one in messages}
 
 
-async def _run(twins, module, **options):
-    result = await twins.site_module(module, **options)
+async def _run(twins, module, publisher=None, **options):
+    result = await twins.site_module(module, publisher=publisher, **options)
+    await twins.catch_up(publisher)
     twins.admit(MIRRORS, result, Scene(twins, twins.second.pictures, {}))
     return result
 
@@ -49,7 +50,7 @@ async def set_up(twins):
     await twins.each(lambda app: app.wait_for_timers())
     if any(obstacles(one, line_of(twins.case.version)) or _replaying(one) for one in second.pictures.values()):
         await _follow_plan(twins, await _run(twins, "mirror", origin_domain="A", check=True))
-    result = await _run(twins, "mirror", origin_domain="A")
+    result = await _run(twins, "mirror", twins.publisher(second.pictures), origin_domain="A")
     if result["refused"]:
         raise Fault("false_refusal", str(result["refused"]))
     second.mirrored = {one["stream"] for one in result["mirrors"]}
@@ -116,7 +117,7 @@ async def sync(twins):
     await twins.each(lambda app: app.wait_for_timers())
     if not second.mirrored:
         return {}
-    await _run(twins, "sync")
+    await _run(twins, "sync", twins.publisher(second.mirrored))
     await second.look()
     twins.compare()
     mirrors = await _mirrors(twins)
@@ -157,8 +158,10 @@ async def rejoin(twins, republish=False):
     old = (await until(quiet, "timer_lost", "the site that returned fires its schedules"))[0]
     options = {"republish_to": "recovered.{subject}"} if republish else {}
     await system.ask(f"STREAM.CREATE.{_RECOVERED['name']}", _RECOVERED)
+    # A site that returns unfenced would store each message too.
+    publisher = twins.publisher(twins.fenced)
     result = await twins.site_module(
-        "rejoin", here=True, streams=sorted(twins.left), safety_path=twins.safety, **options
+        "rejoin", here=True, publisher=publisher, streams=sorted(twins.left), safety_path=twins.safety, **options
     )
     twins.admit(REJOIN, result, Scene(twins, old, second.pictures))
     entries = {one["stream"]: one for one in result["streams"]}
@@ -172,7 +175,22 @@ async def rejoin(twins, republish=False):
             raise Fault("rejoin_untrue", f"only the old site has the messages {own} of {name}, and it says {entry}")
     await _judge_republished(system, result, old, republish)
     second.mirrored, twins.left, twins.fenced = set(twins.left), {}, {}
+    await twins.catch_up(publisher)
     await require_equal_mirrors(twins, {})
+
+
+async def judge_split(twins, publisher):
+    """The application has lifted the fence during a promotion. The operator stops it, and runs the advised rejoin.
+
+    That must list and save each acknowledged message which the new site lacks.
+    """
+    name, system = publisher.stream, twins.second.system
+    old = await system.picture(name)
+    result = await twins.site_module("rejoin", streams=[name], safety_path=twins.safety)
+    found = {old.messages[one["sequence"]].data for one in result["streams"][0]["diverged"]}
+    found |= {one.data for one in (await system.other.picture(name)).messages.values()}
+    if lost := [one.text for one in publisher.writes if one.acknowledged and one.text.encode() not in found]:
+        raise Fault("acknowledged_lost", f"the new {name} lacks {lost}, and the rejoin does not list them")
 
 
 async def _judge_republished(system, result, old, republish):

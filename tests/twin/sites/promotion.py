@@ -26,9 +26,13 @@ async def promote(twins, module, reached=None, synced=None):
         return
     last, old = second.pictures, await _with_fired(second, reached) if reached else second.pictures
     options = {"confirm": "A", "wait": 0.1} if reached else {}
-    result = await twins.site_module(module, safety_path=twins.safety, streams=sorted(names), **options)
+    publisher = _publisher(twins, old, names, dead=bool(reached))
+    result = await twins.site_module(
+        module, publisher=publisher, safety_path=twins.safety, streams=sorted(names), **options
+    )
     moved = {one["stream"]: one for one in result["streams"] if one["action"] == "promoted"}
     await _move_application(twins, module, moved, old)
+    await twins.catch_up(publisher)
     twins.admit(PROMOTION, result, Scene(twins, old, second.pictures, synced))
     for name in names - moved.keys():
         twins.excuses.require("not_promoted", name, ["mirror"], f"{name} was not promoted")
@@ -37,6 +41,7 @@ async def promote(twins, module, reached=None, synced=None):
     anew = old.keys() - moved.keys()
     for name in moved:
         _renumber(twins, name, old[name])
+    await second.look()
     for name, entry in moved.items():
         _judge_lost(name, entry, old[name], last[name], dead=bool(reached))
         if synced:
@@ -60,6 +65,15 @@ async def promote(twins, module, reached=None, synced=None):
         await _restart(twins)
     tight = [name for name in second.pictures if _counts_other_bytes(twins, name)]
     await twins.both({"do": "edit", "stream": name, "change": {"max_bytes": _TIGHT * 100}} for name in tight)
+
+
+def _publisher(twins, old, names, *, dead):
+    """The clients of a dead site reconnect to the other. After a deleted tail, `_renumber` needs the mirror's end."""
+    names = [name for name in names if not dead or old[name].last_seq in old[name].messages]
+    if publisher := twins.publisher(names, twins.second.system.other if dead else None):
+        # See known_issues/test_redeclared_site_stream.py. An update on a living site ends most cases in a split brain.
+        publisher.redeclares = not dead and twins.case.traffic % 3 == 0
+    return publisher
 
 
 async def _move_application(twins, module, moved, old):
@@ -135,6 +149,12 @@ def _renumber(twins, name, old):
     if last >= old.last_seq:
         return
     twins.numbering[name].cut(last, old.last_seq)
+    # Only the last remaining copy can hold the position of a source whose later copies were in that tail.
+    positions = {one.source for seq, one in second.history[name].items() if seq > last and one.source[0]}
+    for now in {one.source[0]: one for one in second.pictures[name].messages.values()}.values():
+        if now.source in positions and now.seq in old.messages:
+            second.system.read_as(now, old.messages[now.seq])
+            second.system.other.read_as(now, old.messages[now.seq])
     second.history[name] = {seq: one for seq, one in second.history[name].items() if seq <= last}
     for memory in (one for (stream, _consumer), one in second.memories.items() if stream == name):
         memory.start = min(memory.start, last)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import random as randomness
 
 from ..account import KEYS
-from ..case import Case
+from ..case import Case, line_of
 from ..draw import Story
 from ..picture import is_queue, origins
 from .verbs import VERBS
@@ -16,12 +16,16 @@ from .verbs import VERBS
 
 class SiteStory(Story):
     verbs = VERBS
+    repositories = ("directory",)
 
     def __init__(self, seed, version=None, servers=None):
         # Two clusters and their twin are nine servers.
         super().__init__(seed, version, servers or randomness.Random(f"servers {seed}").choice((3, *[1] * 11)))
         self._shared, self._mirrored = set(), False
+        self._add_plain_stream()
         for stream in self.account.streams:
+            if stream.get("retention") == "interest" and line_of(self._version) < (2, 14):
+                stream.pop("num_replicas", None)  # server bug `copy_purges_replica`
             plain = stream.get("subjects") and not {"sources", "subject_transform"} & set(stream)
             if stream.get("retention") == "workqueue" and plain and self._random.random() < 0.3:
                 stream["subjects"] = [f"{stream['name']}.{key}" for key in KEYS]

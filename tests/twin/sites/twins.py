@@ -15,8 +15,8 @@ import nats.errors
 from ..application import Application
 from ..case import Fault, arguments, line_of
 from ..picture import differences, origins
-from ..twins import Twins
-from .mirrors import as_mirrored, rejoin, sync, with_own_sequence
+from ..twins import Twins, describe_drain, require_work
+from .mirrors import as_mirrored, judge_split, rejoin, sync, with_own_sequence
 from .numbering import Numbering
 from .reasons import PROMOTION
 from .system import MirroredApplication, Site, TwoSites
@@ -24,6 +24,10 @@ from .verbs import VERBS
 
 #: Steps that are none of the application.
 OPERATOR = {"sync": sync, "rejoin": rejoin}
+
+
+class SplitBrain(Exception):
+    """Both sites have accepted messages, and the run has said so. The first twin cannot follow, so the case ends."""
 
 
 class SiteTwins(Twins):
@@ -34,6 +38,7 @@ class SiteTwins(Twins):
     """
 
     verbs = VERBS
+    busy_backup_mode = None
 
     def __init__(self, case, directory, collections_path):
         super().__init__(case, directory, collections_path)
@@ -44,20 +49,38 @@ class SiteTwins(Twins):
         self._starts = {}
 
     async def story(self):
-        await super().story()
-        await self.require_fence()
+        try:
+            await super().story()
+            await self.require_fence()
+        except SplitBrain:
+            self.outcomes.append("split brains")
 
-    async def site_module(self, name, *, here=False, check=False, **options):
+    async def site_module(self, name, *, here=False, check=False, publisher=None, **options):
         """Run a module on the site without the streams, or `here` on the one with them. It must succeed."""
         system = self.second.system
         site, origin = (system, system.other) if here else (system.other, system)
         options |= {**site.endpoint.connection(), "origin": origin.endpoint.connection(), "result_file": "none"}
-        result = await self.run(f"jetstream_site_{name}", options, check)
+        module = f"jetstream_site_{name}"
+        result = await (
+            self.run(module, options, check) if check else self.run_observed(module, options, publisher, origin)
+        )
         self.log += [f"    {line}" for line in (*result.get("streams", ()), *result.get("warning_details", ()))]
         system.forget()
+        if publisher and publisher.redeclared:
+            errors = {one["stream"]: one["error"] for one in result.get("streams", ()) if one.get("error")}
+            if errors in ({publisher.stream: "sites_diverged"}, {publisher.stream: "fence_lifted"}):
+                await judge_split(self, publisher)
+                raise SplitBrain
+            if result.get("error") == "origin_not_fenced":
+                self.outcomes.append("reruns with the application stopped")
+                return await self.site_module(name, here=here, **options)
         if result.get("failed"):
             raise Fault(f"{name}_red", result["msg"])
         return result
+
+    def publisher(self, names, system=None):
+        """Not for an origin: the judge of a move takes each new message in a copy for a duplicate."""
+        return super().publisher(self.uncopied(names), system)
 
     def begin_move(self):
         """Each move has to name its own differences. Only a header that was set back stays so."""
@@ -170,9 +193,8 @@ class SiteTwins(Twins):
         found = await self.second.drain(stream, consumer, lambda seq: numbering.first(seq) not in given_up)
         found = [_renumbered(one, numbering) for one in found]
         self.log.append(f"drained {stream} > {consumer}: {[one.seq for one in found]}")
-        what = f"{stream} > {consumer} delivers {[one.seq for one in found]} instead of {[one.seq for one in wanted]}"
-        if set(wanted) - set(found):
-            raise Fault("work_lost", what)
+        what = describe_drain(stream, consumer, wanted, found)
+        require_work(stream, consumer, wanted, found, had)
         extra = {one.seq for one in set(found) - set(wanted)}
         if extra - had:
             raise Fault("work_invented", f"{what}, and it never had {sorted(extra - had)}")

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from ..case import Fault
 from ..excuses import Rules
 from ..picture import as_stored, differences, filters_of, matches, message_differences, origins
@@ -53,12 +55,16 @@ def values(messages):
 async def restore_keys(twins, name, earlier, options):
     """`earlier`: the last backup before the moment."""
     second = twins.second
-    options = {"path": twins.repository, "safety_path": twins.safety, "bucket": name[3:], **options}
+    options = {"path": twins.host.source, "safety_path": twins.safety, "bucket": name[3:], **options}
     options |= second.system.endpoint.connection()
     before, live = second.pictures, second.pictures[name]
     plan = await twins.run(_MODULE, options, check=True)
     await _require_untouched(second, name, live, "check_mode")
-    result = await twins.run(_MODULE, options)
+    # A prune deletes new keys, as it is asked to.
+    busy = "changes" in plan and not plan.get("failed") and not options["prune"]
+    publisher = twins.publisher(twins.uncopied([name])) if busy else None
+    result = await twins.run_observed(_MODULE, options, publisher)
+    await twins.catch_up(publisher)
     twins.log.append(f"    {result.get('moment')} {result.get('changes')} {result.get('warnings')}")
     twins.outcomes.append(
         f"keys: {result.get('error') or ('exact' if result.get('moment', {}).get('exact') else 'between')}"
@@ -71,6 +77,11 @@ async def restore_keys(twins, name, earlier, options):
         return
     await second.rest(before)
     now = second.pictures[name]
+    if values(live.messages).items() - values(now.messages).items():
+        twins.inspector.expect_safety_backups({"streams": [{**result, "stream": name}]}, before, {name: live})
+    new = {one.key for one in publisher.writes} if publisher else set()
+    published = {seq: one for seq, one in now.messages.items() if _key(one) in new}
+    live = replace(live, messages=live.messages | published)
     _judge_values(twins, name, earlier, options, result, live)
     written = _judge_writes(name, result, live, now)
     planned = {one["key"] for one in plan.get("changes", ()) if one["status"] != "kept"}
@@ -134,11 +145,12 @@ def _judge_values(twins, name, earlier, options, result, live):
 
 def _judge_writes(name, result, live, now):
     """The bucket has only got the writes that the result lists. Returns these."""
-    written = {seq: one for seq, one in now.messages.items() if seq > live.last_seq}
+    written = {seq: one for seq, one in now.messages.items() if seq not in live.messages}
     said = {one["revision"]: one["key"] for one in result["changes"] if one["status"] in ("restored", "deleted")}
     if lines := differences("revision", said, {seq: _key(one) for seq, one in written.items()}):
         raise Fault("keys_untrue", f"{name}: {'; '.join(lines[:6])}")
-    if now.last_seq != live.last_seq + len(said) or bool(result.get("changed")) != bool(said):
+    published = sum(seq > live.last_seq for seq in live.messages)
+    if now.last_seq != live.last_seq + published + len(said) or bool(result.get("changed")) != bool(said):
         raise Fault("keys_untrue", f"{name} ends at {now.last_seq}: {result.get('msg')}")
     others = [one for one in live.messages.values() if _key(one) not in said.values()]
     if now.created != live.created or any(now.messages.get(one.seq) != one for one in others):

@@ -26,7 +26,7 @@ async def merge_account(twins, backup, options):
     if not backup.saved:
         await _go_on_unmerged(twins)
         return
-    options = {"path": twins.repository, "safety_path": twins.safety, "set": "latest", **options}
+    options = {"path": twins.host.source, "safety_path": twins.safety, "set": "latest", **options}
     options["on_conflict"] = "merge"
     unsettled, live = set(second.apart), await second.look()
     plan = _entries(await twins.module(_MODULE, options, check=True))

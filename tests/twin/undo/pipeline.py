@@ -83,7 +83,7 @@ class Pipeline:
             await work
 
     async def restore(self, twins):
-        options = {"path": twins.repository, "set": "latest", "on_conflict": "replace", "safety_backup": False}
+        options = {"path": twins.host.source, "set": "latest", "on_conflict": "replace", "safety_backup": False}
         result = await twins.module("jetstream_account_restore", {**options, "streams": self.names})
         if result.get("failed"):
             raise Fault("restore_red", result["msg"])

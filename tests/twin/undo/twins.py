@@ -27,7 +27,7 @@ class UndoTwins(Twins):
     def __init__(self, case, directory, collections):
         super().__init__(case, directory, collections)
         self.parted, self.by_value, self.at_backup = set(), set(), {}
-        self.outcomes, self._before_start = [], {}
+        self._before_start = {}
 
     def part(self, steps):
         """The streams of these steps, and their copies, have other sequences than their twins from now on."""
@@ -121,9 +121,6 @@ class UndoTwins(Twins):
     def same_shape(self, name):
         wanted, found = self._pair(name)
         return declared(wanted.config) == declared(found.config) and set(wanted.consumers) == set(found.consumers)
-
-    def tally(self):
-        return [*super().tally(), *self.outcomes]
 
 
 async def _played(app, step):
