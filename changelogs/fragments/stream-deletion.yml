@@ -5,7 +5,7 @@ bugfixes:
     acknowledged messages if an application updates its stream during the run. Where the server cannot block that
     update, the run fails with ``stream_busy`` or ``fence_lifted``.
   - >-
-    desired state - a killed recreation of an empty stream no longer loses its consumers and settings.
+    desired state - a killed recreation of an empty stream no longer loses its consumers.
   - >-
     backup and restore - backups store a fenced stream with the application's configuration, and restores strip the
     fence from existing backups. Both warn with ``stream_fenced``.

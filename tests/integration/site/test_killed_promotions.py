@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from chaos.driver import kill_at
 from integration.site import promotion_kit as kit
 from integration.traffic import Publisher
 from servers import oracle, wait_for
@@ -38,9 +39,9 @@ def is_promoted(_a: Any, b: Any, names: list[str]) -> bool:
     return any("mirror" not in config for config in configs(b, names))
 
 
-def is_held(a: Any, _b: Any, names: list[str]) -> bool:
-    """The first old stream is about to be deleted."""
-    return any("$NATSOPS.HELD" in str(config.get("subjects")) for config in configs(a, names))
+def is_held(a: Any, _b: Any, _names: list[str]) -> bool:
+    """The first old stream is about to be deleted: its subjects are reserved."""
+    return any("natsops.reserved" in one.get("metadata", ()) for one in configs(a, oracle.stream_names(a)))
 
 
 def is_deleted(a: Any, _b: Any, names: list[str]) -> bool:
@@ -87,7 +88,11 @@ def test_the_next_run_goes_on(sites: Sites, tmp_path: Path, module: str, conditi
         publisher.wait(100)
         if module == "rejoin":
             kit.run("failover", b, a, tmp_path, streams=names)
-        killed = kill_when(condition, kit.begin(module, b, a, tmp_path, streams=names), a, b, names)
+        if condition is is_held:
+            kill_at("site_rejoin", kit.arguments(b, a, tmp_path, streams=names), "delete_if_there:STREAM.DELETE#1")
+            killed = is_held(a, b, names)
+        else:
+            killed = kill_when(condition, kit.begin(module, b, a, tmp_path, streams=names), a, b, names)
         done = kit.run(module, b, a, tmp_path, streams=names)
         publisher.wait(50)
     assert killed, "the module was faster than this test"

@@ -170,7 +170,7 @@ async def _delete(old: ReplacedStream, live: StreamInfo, wanted: Json, plan: Str
     await end_reservation(js, live.name)  # that of a killed run can have the name of the trial stream
     await try_with_probe(js, (), request(wanted), live)
     await old.back_up(js, live)
-    if old.saved is None:
+    if old.saved is None and (old.consumers or root.path or root.repository):
         # Only a killed run needs this backup, and an empty stream requires no permission or directory for one.
         with contextlib.suppress(BackupError):
             check_safety_root(root)

@@ -185,7 +185,7 @@ async def carry_out_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> App
         done = await recreate(js, await _with_starts_of_now(js, plan, plan.wanted), rules)
         info = await js.stream_info(plan.name)
     else:
-        info = await _create(js, plan, {**body(js, request(plan.wanted)), **_SEALED})
+        info = await _create(js, plan, rules, {**body(js, request(plan.wanted)), **_SEALED})
     if _differ(js, info, plan.wanted):
         info = await _update(js, info, plan.wanted)
     if plan.action == "recreate" and js.clustered:
@@ -193,8 +193,9 @@ async def carry_out_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> App
     return dataclasses.replace(done, info=info)
 
 
-async def _create(js: JetStream, plan: StreamPlan, config: Json) -> StreamInfo:
-    if not plan.resumes:
+async def _create(js: JetStream, plan: StreamPlan, rules: Rules, config: Json) -> StreamInfo:
+    """Create a stream whose subjects a killed run may have left reserved."""
+    if not plan.resumes and rules.recreate != "backup":
         try:
             return await js.create_stream(config)
         except ApiError as exc:
