@@ -434,10 +434,10 @@ def test_a_kill_at_each_write(jobs, on_conflict):
         for one in points
         if (one.kind == "answer" and not one.reads)
         or "records.write:replace" in one.name
-        or "safety.save:fsync" in one.name
+        or "sending.publish:fsync" in one.name
     ]
     # What comes before the upload of the safety backup is the same for a directory.
-    for point in writes[writes.index("repository.safety.save:fsync#1") :]:
+    for point in writes[writes.index("repository.sending.publish:fsync#1") :]:
         name, old, new = prepared()
         jobs.kill(point, on_conflict=on_conflict)
         jobs.run("account_restore", on_conflict=on_conflict, set=name)
