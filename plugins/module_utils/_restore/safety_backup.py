@@ -349,24 +349,26 @@ class ReplacedStream:
 
     @contextlib.asynccontextmanager
     async def _watched(self, js: JetStream, fenced: StreamInfo, new: Json) -> t.AsyncIterator[None]:
-        """Around the last check and the deletion: report if publishers could get in between the two."""
-        # A stream that was created in spite of the reservation has other subjects.
-        locked = (self.reservation.made and self.first is None) or fenced.config.get("sealed")
-        if locked or self.options.discards or not subjects_at_stake(fenced.config, new):
+        """Around the last check and the deletion: report if messages could get in between the two."""
+        if self.options.discards or fenced.config.get("sealed"):
             yield
             return
-        losses = js.connection.losses
-        async with updates_until_deleted(js, self.stream) as updates:
+        # A stream that was created in spite of the reservation has other subjects.
+        locked = (self.reservation.made and self.first is None) or not subjects_at_stake(fenced.config, new)
+        losses, queues = js.connection.losses, await queue_origins(js, fenced.config) if self.saved else {}
+        async with updates_until_deleted(js, self.stream, wait=not locked) as updates:
             yield
         risk = f"Any message that it acknowledged after sequence {fenced.last_seq} is lost."
-        if updates:
+        if updates and not locked:
             raise RestoreError(
                 f"Another client updated stream {self.stream} just before its deletion, which unblocks publishers. "
                 f"{risk} Republish such messages. Stop that client, or raise max_streams, before you run again.",
                 error="fence_lifted",
             )
-        if updates is None or accepts_publishers(fenced.config) or losses != js.connection.losses:
-            text = f"stream {self.stream}: cannot prove that publishers stayed blocked until its deletion. {risk}"
+        unseen = updates is None or accepts_publishers(fenced.config) or losses != js.connection.losses
+        # A reservation stops neither an update to other subjects, nor a source that takes jobs from a queue.
+        if updates or (unseen and not locked) or (queues and queues != await queue_origins(js, fenced.config)):
+            text = f"stream {self.stream}: cannot prove that no message arrived just before its deletion. {risk}"
             self.notes.append(Note("fence_unproven", text, stream=self.stream, sequences=(fenced.last_seq + 1, None)))
 
     async def lift_fence(self, js: JetStream) -> None:

@@ -118,6 +118,24 @@ def test_without_a_reservation_a_late_update_is_reported(
     assert "fence_unproven" not in str(again)
 
 
+@pytest.mark.parametrize("subject", ["B.x", "QUEUE.x", ""], ids=["other subjects", "sourced job", "nothing"])
+def test_what_a_reservation_cannot_stop_is_reported(make_server: MakeServer, tmp_path: Path, subject: str) -> None:
+    server, config = make_server(), {**CONFIG, "sources": [{"name": "QUEUE"}]}
+    rounds.create_stream(server, "QUEUE", retention="workqueue")
+    _module, options = prepare(server, "recreate", tmp_path, config)
+
+    def publish() -> None:
+        if subject == "B.x":
+            oracle.ask(server, "STREAM.UPDATE.A", {**config, "subjects": [subject]})
+        if subject:
+            rounds.publish(server, subject, b"4")
+            rounds.wait_messages(server, "A", 4)
+
+    with before_each(server, DELETION, publish, times=1) as login:
+        result = run_module("jetstream_stream", {**login, **options})
+    assert (result.get("status"), bool(rounds.warned(result, "fence_unproven"))) == ("recreated", bool(subject)), result
+
+
 def test_a_user_without_advisories_is_told_what_is_unproven(make_server: MakeServer, tmp_path: Path) -> None:
     user = {"user": "narrow", "password": "secret-of-narrow", "permissions": {"subscribe": {"allow": ["_INBOX.>"]}}}
     server = make_server(accounts={"NARROW": {"jetstream": {"max_streams": 1}, "users": [user]}})

@@ -75,8 +75,11 @@ async def wait_until_quiet(js: JetStream, name: str, *, fenced: bool) -> StreamI
 
 
 @contextlib.asynccontextmanager
-async def updates_until_deleted(js: JetStream, name: str) -> t.AsyncIterator[list[Json] | None]:
-    """Collect the advisories of updates to a stream that the block deletes; `None` if this user cannot receive them."""
+async def updates_until_deleted(js: JetStream, name: str, *, wait: bool) -> t.AsyncIterator[list[Json] | None]:
+    """Collect the advisories of updates to a stream that the block deletes; `None` if this user cannot receive them.
+
+    `wait`: also for those that arrive after the response to the deletion.
+    """
     subject, updates, deleted = f"$JS.EVENT.ADVISORY.STREAM.*.{name}", list[Json](), asyncio.Event()
     if js.imported or not (js.knows_user and may_subscribe(js.permissions, subject)):
         yield None
@@ -97,6 +100,7 @@ async def updates_until_deleted(js: JetStream, name: str) -> t.AsyncIterator[lis
         yield updates
         # A stream sends its advisories in order.
         with contextlib.suppress(asyncio.TimeoutError):
-            await within(deleted.wait(), _LAST_ADVISORY)
+            if wait:
+                await within(deleted.wait(), _LAST_ADVISORY)
     finally:
         await js.connection.unsubscribe(subscription)

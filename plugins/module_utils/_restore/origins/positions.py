@@ -152,16 +152,16 @@ async def find_positions(js: JetStream, backup: Backup, config: Json, traces: Tr
     return positions
 
 
-async def queue_origins(js: JetStream, config: Json) -> list[str]:
-    """The visible origins of a stream that delete a message once the stream has copied it."""
-    found = []
+async def queue_origins(js: JetStream, config: Json) -> dict[str, tuple[int, int]]:
+    """The visible origins that delete a message once the stream has copied it, with last sequence and message count."""
+    found = {}
     for entry in entries(config):
         try:
             origin = await api_of(js, entry).find_stream(str(entry.get("name")))
         except UNSEEN:
             continue
         if origin is not None and is_queue(origin.config):
-            found.append(origin.name)
+            found[origin.name] = origin.last_seq, origin.state.messages
     return found
 
 
