@@ -26,6 +26,11 @@ quick:
   - integration/releases/test_stored.py::test_accepted_losses
   - integration/restore/test_early_releases.py::test_kept_snapshots_with_an_early_index
   - integration/releases/test_declarations.py
+  # Deletions under an application that updates its stream, fenced backups, and copied records.
+  - integration/restore/test_deletion.py::test_an_update_before_every_request_loses_nothing
+  - integration/site/test_fenced_backups.py::test_both_warn_after_a_killed_merge
+  - integration/backup/test_copied_records.py::test_a_repeated_merge_from_a_copy_returns_no_finished_job
+  - integration/backup/test_copied_records.py::test_a_protected_set_stays_until_the_recovery_is_copied
   # Retention after a partial restore.
   - integration/backup/test_partial_recovery.py::test_a_partial_restore_releases_no_set[recreate-new_host-backup-part-plain]
   - integration/backup/test_partial_recovery.py::test_a_partial_restore_releases_no_set[create-diskless_host-backup-part-retention]
@@ -143,6 +148,9 @@ ci:
   - integration/releases/test_stored.py::test_reports
   - integration/releases/test_stored.py::test_places[shared-1.0.0]
   - unit/test_released_interface.py::test_all_of_a_release_is_still_there
+  - integration/restore/test_deletion.py::test_without_a_reservation_a_late_update_is_reported
+  - integration/site/test_fenced_backups.py::test_a_stored_fence_is_not_restored
+  - integration/known_issues/test_shard_metrics.py
   # Ordinary twin cases with traffic, an object store and a new backup host, and a test of their judge.
   - integration/twin/test_sample.py::test_an_ordinary_account_survives_two_losses[1-1]
   - integration/twin/test_sample.py::test_an_ordinary_account_survives_two_losses[11-1]
