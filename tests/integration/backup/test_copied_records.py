@@ -15,6 +15,7 @@ import pyrage
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
 
+from chaos.driver import kill_at
 from integration import rounds
 from integration.backup.test_retention_contract import rot
 from integration.expect import works
@@ -209,3 +210,13 @@ def test_a_protected_set_stays_until_all_shards_have_published_the_recovery(site
     assert site.prune_copies() == []
     copy()
     assert site.first in site.prune_copies()
+
+
+def test_the_copy_keeps_the_set_of_a_killed_merge(site):
+    site.copy()
+    rounds.ask(site.endpoint, "STREAM.PURGE.S")
+    site.send(1, word="new")
+    kill_at("account_restore", site.args(**site.local, set=site.first), "take_subjects:STREAM.UPDATE.answer#1")
+    assert site.night() != site.first
+    site.copy()
+    assert site.prune_copies() == []

@@ -13,6 +13,7 @@ import pytest
 
 from chaos.driver import drive, kill_at
 from integration import rounds
+from integration.runbook import Runbooks
 from integration.site import mirror_kit as kit
 from integration.site import promotion_kit
 from servers import Server, oracle
@@ -80,6 +81,26 @@ def test_a_backup_of_the_old_site_restores_a_working_stream(old: OldSite, make_s
     old.require_working(server)
     rounds.wait_messages(server, "COPY", 6)
     assert rounds.messages(server, "COPY") == 6
+
+
+@pytest.mark.parametrize("scheme", ["", "file://"])
+def test_a_continuous_backup_of_the_old_site(
+    old: OldSite, make_server: MakeServer, tmp_path: Path, scheme: str
+) -> None:
+    path, server = f"{scheme}{tmp_path}/APP", make_server()
+    for changed in (True, False):
+        saved = rounds.module("account_archive", old.server, path, duration=1)
+        assert (saved["changed"], len(rounds.warned(saved, "stream_fenced"))) == (changed, 2)
+    assert rounds.restore_account(server, path, set="latest")["warning_kinds"] == ["stream_fenced"]
+    old.require_working(server)
+
+
+def test_the_playbooks_name_the_fence(old: OldSite, make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server()
+    for endpoint, verb in ((old.server, "backup"), (server, "restore")):
+        ran = Runbooks(endpoint, tmp_path, jetstream_accounts=[{"name": "APP", **endpoint.connection()}]).run(verb)
+        assert (ran.code, len(rounds.warned(ran.report, "stream_fenced"))) == (0, 2), ran.output
+    old.require_working(server)
 
 
 def test_the_cli_restores_it_without_the_fence(
