@@ -136,6 +136,19 @@ def test_what_a_reservation_cannot_stop_is_reported(make_server: MakeServer, tmp
     assert (result.get("status"), bool(rounds.warned(result, "fence_unproven"))) == ("recreated", bool(subject)), result
 
 
+@pytest.mark.parametrize("force", [False, True])
+def test_a_user_who_may_only_delete_needs_no_fence(make_server: MakeServer, force: bool) -> None:
+    allowed = [f"$JS.API.{one}" for one in ("INFO", "STREAM.INFO.A", "STREAM.DELETE.A")]
+    rights = {"publish": {"allow": allowed}, "subscribe": {"allow": ["_INBOX.>"]}}
+    owner, narrow = ({"user": name, "password": f"secret-of-{name}"} for name in ("owner", "narrow"))
+    server = make_server(accounts={"NARROW": {"jetstream": {}, "users": [owner, {**narrow, "permissions": rights}]}})
+    stream = {**server.connection(), "name": "A"}
+    assert run_module("jetstream_stream", stream | owner)["changed"]
+    result = run_module("jetstream_stream", {**stream, **narrow, "state": "absent", "force": force})
+    assert result.get("status") == "deleted", result
+    assert server.monitor("/jsz")["streams"] == 0
+
+
 def test_a_user_without_advisories_is_told_what_is_unproven(make_server: MakeServer, tmp_path: Path) -> None:
     user = {"user": "narrow", "password": "secret-of-narrow", "permissions": {"subscribe": {"allow": ["_INBOX.>"]}}}
     server = make_server(accounts={"NARROW": {"jetstream": {"max_streams": 1}, "users": [user]}})
