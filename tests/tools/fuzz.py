@@ -189,7 +189,7 @@ def look_at(root: Path, streams: list[Path]) -> None:
         with contextlib.suppress(NatsError):
             choose(sets, account, wanted, before)
     with contextlib.suppress(NatsError):
-        newest.manifests(newest.newest(DirectoryRepository(account), "", ["*"]).path)
+        newest.manifests(newest.newest(DirectoryRepository(account), "", ["*"]).path, account)
 
 
 def _read(backup: Backup) -> None:

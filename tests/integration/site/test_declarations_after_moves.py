@@ -190,7 +190,7 @@ def test_fewer_replicas_are_named_only_on_the_site_that_has_them(server_version,
 
 
 def test_a_switchover_deletes_no_name_twice(tmp_path):
-    """Behind a leafnode, a restore tries the free space and the configuration with one stream each."""
+    """Behind a leafnode, one stream each tries the free space, tries the configuration, and reserves the subjects."""
     with Sites("2.12.15") as sites:
         a, b = sites.origin, sites.standby
         declare(a, ORDERS)
@@ -209,4 +209,4 @@ def test_a_switchover_deletes_no_name_twice(tmp_path):
                 await client.close()
 
         trials = [one for one in oracle.run(deletions()) if "natsops_probe" in one]
-        assert len(trials) == len(set(trials)) == 2
+        assert len(trials) == len(set(trials)) == 3
