@@ -94,8 +94,8 @@ class Repository(abc.ABC):
         """The last verification and the last drill of at least the backups in a set."""
 
     @abc.abstractmethod
-    def add_findings(self, name: str, found: Findings, *, check: bool) -> bool:
-        """Adopt the results for backups of a set that have none here. Returns whether there were any."""
+    def add_findings(self, name: str, found: Findings) -> None:
+        """Adopt the results for backups of a set that have none here."""
 
     @abc.abstractmethod
     def pins(self) -> dict[str, Pin]:

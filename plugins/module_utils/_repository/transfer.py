@@ -32,7 +32,7 @@ class Transfer(abc.ABC):
 
     def __init__(self, source: Repository, target: Repository, *, check: bool) -> None:
         self._source, self._target, self._check = source, target, check
-        #: Whether the target lacked a record.
+        #: Whether the target lacked a merge log or a pin.
         self.new_records = False
         self.warnings: list[Note] = []
 
@@ -64,9 +64,10 @@ class Transfer(abc.ABC):
             now = datetime.datetime.now(datetime.timezone.utc)
             self.new_records |= self._copy_pins({name: pin for name, pin in source.pins().items() if pin.holds(now)})
         with self._copying("results"):
-            for name in names:
+            # A verification reports no change, so the backup after it must not report one either.
+            for name in () if check else names:
                 if found := {key: note for key, note in source.findings(name).items() if _holds_for_copies(note)}:
-                    self.new_records |= target.add_findings(name, found, check=check)
+                    target.add_findings(name, found)
 
     @contextlib.contextmanager
     def _copying(self, what: str) -> t.Iterator[None]:

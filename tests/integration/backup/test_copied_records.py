@@ -153,7 +153,7 @@ def test_pins_and_results_travel(site, server_version):
     changes_once(site.copy)
     works("jetstream_backup_info", {**site.local, "verify": "full"})
     works("jetstream_backup_drill", {**site.local, "server_binary": str(nats_server(server_version))})
-    changes_once(site.copy)
+    assert not site.copy()["changed"]
     changes_once(site.fetch)
     original = records(site.local)
     assert all(original)

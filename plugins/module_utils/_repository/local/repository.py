@@ -86,17 +86,16 @@ class DirectoryRepository(Repository):
             if (note := read_note(backup, kind))
         }
 
-    def add_findings(self, name: str, found: Findings, *, check: bool) -> bool:
+    def add_findings(self, name: str, found: Findings) -> None:
         lacking = [
             (backup, kind, {**found[manifest, kind], "identity": identity(backup)})
             for manifest, backup in _by_manifest(subdirectories(os.path.join(self.path, name)))
             for kind in NOTES
             if (manifest, kind) in found and not read_note(backup, kind)
         ]
-        for backup, kind, note in () if check else lacking:
+        for backup, kind, note in lacking:
             if wrong := write_note(backup, kind, note):
                 raise PathError(f"Cannot write {backup.path}/{kind}: {wrong}.", error="path_not_writable")
-        return bool(lacking)
 
     def pins(self) -> dict[str, Pin]:
         names = (one.removesuffix(".pin") for one in names_in(self.path) if one.endswith(".pin"))

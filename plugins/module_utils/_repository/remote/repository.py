@@ -162,11 +162,9 @@ class StoreRepository(Repository):
     def findings(self, name: str) -> Findings:  # noqa: ARG002 - sets share their results
         return self.results.findings()
 
-    def add_findings(self, name: str, found: Findings, *, check: bool) -> bool:
-        new = self.results.adopt(name, found)
-        if not check:
-            self.results.save()
-        return new
+    def add_findings(self, name: str, found: Findings) -> None:
+        self.results.adopt(name, found)
+        self.results.save()
 
     def pins(self) -> dict[str, Pin]:
         found = Labels(self.store, self.account).pins(all_evidence(self.store, self.account, self.set_names()))

@@ -128,8 +128,8 @@ class Results:
         """See `Repository.findings`."""
         return {key: one.note for key, one in self._last.items()}
 
-    def adopt(self, name: str, found: Findings) -> bool:
-        """Count the results of another repository for backups that have none. Returns whether there were any."""
+    def adopt(self, name: str, found: Findings) -> None:
+        """Count the results of another repository for backups that have none."""
         new = [
             Result(kind, name, manifest, {**note, "identity": manifest}, written=_ADOPTED)
             for (manifest, kind), note in found.items()
@@ -138,7 +138,6 @@ class Results:
         for one in new:
             self._take(one)
         self._unsaved += new
-        return bool(new)
 
     def save(self) -> None:
         """Write the new results as one object. Raises StoreError."""
