@@ -97,8 +97,10 @@ class Cluster(Endpoint):
         No monitoring endpoint shows that, so this requests a stream that no server can take.
         """
         config = {"name": "UNPLACED", "placement": {"tags": ["no-such-tag"]}}
+        # In operator mode, a login would load an account that the test may not use.
+        user = "app" if self.setup.options.auth == "jwt" else "other"
         try:
-            answer = oracle.request(self, "STREAM.CREATE.UNPLACED", config, "other")
+            answer = oracle.request(self, "STREAM.CREATE.UNPLACED", config, user)
         except (KeyError, nats.errors.Error, oracle.OracleError) as exc:
             # Some setups lack this user, or JetStream for it. They refuse at once.
             return not isinstance(exc.__cause__ or exc, asyncio.TimeoutError)
