@@ -6,3 +6,4 @@ bugfixes:
   - Declarations accept long retention times in seconds, and saved ``nats`` CLI output beside them, as 1.1.0 did.
   - node_loss and quorum_loss restart an empty 2.10 server that does not receive the meta log.
   - On an untested ansible-core, repairs prove a server's host and user before they change it.
+  - A confirmed node_loss or quorum_loss no longer stops with a parser error on ansible-core 2.16.

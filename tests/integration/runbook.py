@@ -53,6 +53,8 @@ class Runbooks:
         self.reports = home / "reports"
         self.repository = home / "repository"
         self._shared = shared
+        #: The Python of ansible-playbook.
+        self.python = sys.executable
         self.environment: dict[str, str] = {}
         #: The inventory's hosts besides localhost, with their variables.
         self.hosts = cluster.hosts() if isinstance(cluster, HostedCluster) else {}
@@ -87,7 +89,7 @@ class Runbooks:
             words = ("-i", str(inventory), *words)
         extra.write_text(json.dumps({**variables, **own}), encoding="utf-8")
         return self._start(
-            [sys.executable, "-m", "ansible", "playbook", f"natsops.jetstream.{verb}", "-e", f"@{extra}", *words]
+            [self.python, "-m", "ansible", "playbook", f"natsops.jetstream.{verb}", "-e", f"@{extra}", *words]
         )
 
     def _start(self, command: list[str]) -> subprocess.Popen[str]:

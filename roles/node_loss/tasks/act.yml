@@ -7,5 +7,6 @@
     __node_loss_recovered: {}
     __common_steps: {}
 
+# For the imports in these files, older versions of ansible-core evaluate the path again without the plan.
 - name: "{{ (__common_plan.decision.action == 'evacuate') | ternary('Evacuate the dead server', 'Repair the cluster') }}"
-  ansible.builtin.include_tasks: "{{ __common_plan.decision.action }}.yml"
+  ansible.builtin.include_tasks: "{{ __common_plan.decision.action | default('') }}.yml"

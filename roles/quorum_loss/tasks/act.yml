@@ -8,5 +8,6 @@
     __quorum_loss_removed: {}
     __quorum_loss_recovered: {}
 
+# For the imports in these files, older versions of ansible-core evaluate the path again without the plan.
 - name: Recover quorum
-  ansible.builtin.include_tasks: "{{ __common_plan.decision.action }}.yml"
+  ansible.builtin.include_tasks: "{{ __common_plan.decision.action | default('') }}.yml"
