@@ -127,6 +127,7 @@ def test_a_rehearsal_releases_no_set(name, make_server, tmp_path):
 
 def test_a_restore_into_a_server_of_the_same_name_releases_no_drained_queue(make_server, tmp_path):
     loss = Loss(make_server(), tmp_path, {"retention": "workqueue"})
+    time.sleep(2)  # as below: before 2.15, the other server gives the stream its original creation time
     loss.recreate()
     assert loss.backup()
     rounds.publish(loss.server, "ORDERS.x", *[b"new"] * 200)
