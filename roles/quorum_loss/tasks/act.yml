@@ -9,5 +9,6 @@
     __quorum_loss_recovered: {}
 
 # For the imports in these files, older versions of ansible-core evaluate the path again without the plan.
+# They use only its directory, so the default can be any of the files.
 - name: Recover quorum
-  ansible.builtin.include_tasks: "{{ __common_plan.decision.action | default('') }}.yml"
+  ansible.builtin.include_tasks: "{{ __common_plan.decision.action | default('restore') }}.yml"

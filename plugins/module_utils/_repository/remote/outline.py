@@ -113,7 +113,7 @@ class Outlines:
     def open(self, source: Source, streams: t.Container[str] | None = None) -> BackupSet:
         """Write the file of a set, and the manifests of all or these `streams`. Raises StoreError, BackupError."""
         name, index = source.about.name, source.index()
-        about = t.cast("SetFile", source.backup_set.about)
+        about: SetFile = t.cast("SetFile", source.backup_set.about)
         opened = BackupSet(name, os.path.join(self.path, name), about)
         self._opened[name] = source, index
         with os_errors(opened.path):
