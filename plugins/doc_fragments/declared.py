@@ -33,12 +33,4 @@ options:
   streams:
     description: Names or glob patterns of the streams to include. A key-value bucket's stream is named
       C(KV_<bucket>).
-    type: list
-    elements: str
-    default: ["*"]
-  exclude:
-    description: Names or glob patterns of the streams to exclude.
-    type: list
-    elements: str
-    default: []
 """

@@ -86,17 +86,6 @@ options:
   replicas:
     description: Number of replicas, from 1 to 5.
     type: int
-  placement:
-    description: Placement constraints for the bucket's replicas. An empty value removes them.
-    type: dict
-    suboptions:
-      cluster:
-        description: Name of the cluster.
-        type: str
-      tags:
-        description: Tags that each server must have.
-        type: list
-        elements: str
   metadata:
     description: User-defined key-value pairs. They replace all existing user-defined metadata.
     type: dict

@@ -161,15 +161,6 @@ options:
     type: int
   placement:
     description: Stream placement. Overrides the placement in the backup.
-    type: dict
-    suboptions:
-      cluster:
-        description: Name of the cluster.
-        type: str
-      tags:
-        description: Tags that the servers must have.
-        type: list
-        elements: str
   storage:
     description:
       - Storage type. Overrides the value in the backup. V(memory) requires nats-server 2.15 or later.

@@ -76,14 +76,6 @@ options:
         type: float
   streams:
     description: Names or glob patterns of the origin streams. A stream listed by its exact name must exist.
-    type: list
-    elements: str
-    default: ["*"]
-  exclude:
-    description: Names or glob patterns of the streams to exclude.
-    type: list
-    elements: str
-    default: []
   bucket:
     description: Key-value bucket on the standby site that stores the last known state of the origin streams.
     type: str

@@ -40,6 +40,7 @@ extends_documentation_fragment:
   - natsops.jetstream.identity
   - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
+  - natsops.jetstream.streams
 attributes:
   check_mode:
     details:

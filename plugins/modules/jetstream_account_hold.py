@@ -46,15 +46,6 @@ options:
     description:
       - New placement for streams whose current placement matches no reachable server. Other streams keep their
         placement.
-    type: dict
-    suboptions:
-      cluster:
-        description: Name of the cluster.
-        type: str
-      tags:
-        description: Tags that a server must have.
-        type: list
-        elements: str
   temp_path:
     description:
       - Directory for manifests downloaded from an object store.
@@ -75,6 +66,7 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
+  - natsops.jetstream.placement
 attributes:
   check_mode:
     details:

@@ -52,15 +52,6 @@ options:
         their placement.
       - If all servers that hosted such a stream are lost, the module deletes the stream first. Without this option,
         it leaves the stream unchanged and fails.
-    type: dict
-    suboptions:
-      cluster:
-        description: Name of the cluster.
-        type: str
-      tags:
-        description: Tags that a server must have.
-        type: list
-        elements: str
   temp_path:
     description:
       - Directory for downloads from an object store. It holds a few streams at a time.
@@ -81,6 +72,7 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
+  - natsops.jetstream.placement
 attributes:
   diff_mode:
     support: none

@@ -121,6 +121,7 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
+  - natsops.jetstream.placement
 seealso:
   - module: natsops.jetstream.jetstream_object_bucket
   - module: natsops.jetstream.jetstream_stream

@@ -36,6 +36,7 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
+  - natsops.jetstream.placement
 seealso:
   - module: natsops.jetstream.jetstream_kv_bucket
   - module: natsops.jetstream.jetstream_stream

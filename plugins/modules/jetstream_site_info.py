@@ -34,6 +34,7 @@ extends_documentation_fragment:
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
   - natsops.jetstream.attributes.info_module
+  - natsops.jetstream.streams
 seealso:
   - module: natsops.jetstream.jetstream_site_mirror
   - module: natsops.jetstream.jetstream_site_sync

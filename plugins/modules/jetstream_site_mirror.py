@@ -37,15 +37,6 @@ options:
       - Placement constraints for the mirrors. If omitted, existing mirrors keep their placement.
       - If both sites belong to one supercluster, the default is the connected cluster. Otherwise, an unseeded mirror
         inherits its origin's placement if this cluster can satisfy it.
-    type: dict
-    suboptions:
-      cluster:
-        description: Name of the cluster.
-        type: str
-      tags:
-        description: Tags that the servers must have.
-        type: list
-        elements: str
   config:
     description:
       - Mirror configuration fields that override the origin's values. Use JetStream API field names. Durations are in
@@ -76,6 +67,8 @@ extends_documentation_fragment:
   - natsops.jetstream.identity
   - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
+  - natsops.jetstream.placement
+  - natsops.jetstream.streams
 seealso:
   - module: natsops.jetstream.jetstream_site_sync
   - module: natsops.jetstream.jetstream_site_info

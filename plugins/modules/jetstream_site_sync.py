@@ -38,6 +38,7 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
+  - natsops.jetstream.streams
 attributes:
   diff_mode:
     support: none

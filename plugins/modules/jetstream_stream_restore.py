@@ -59,6 +59,7 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
+  - natsops.jetstream.placement
 attributes:
   check_mode:
     details:
