@@ -84,6 +84,8 @@ class ReplacedStream:
         self.held = False
         #: Its deletion was requested; this run or an earlier one deleted it; all data of the new stream was sent.
         self.deleting = self.gone = self.arrived = False
+        # A client has created or reopened the stream in spite of the reservation, so it uses other subjects.
+        self._bypassed = first is not None
 
     @classmethod
     async def saved_in(cls, root: SafetyRoot, session: Session, options: RestoreOptions) -> ReplacedStream:
@@ -273,12 +275,12 @@ class ReplacedStream:
         while now is not None:
             refused = False
             if accepts_publishers(now.config):
-                self.held = True
+                self.held, self._bypassed = True, self._bypassed or (self.held and self.reservation.made)
                 refused = not await take_subjects(js, now, self._merging_set())
             if may_reserve:
                 await self.reservation.make(js, now.config, new)
             if self.reservation.made or ((now := await self._find(js)) and not accepts_publishers(now.config)):
-                await asyncio.sleep(_PROBATION if lifted and not self.reservation.made else 0)
+                await asyncio.sleep(_PROBATION if lifted and (self._bypassed or not self.reservation.made) else 0)
                 now = await self._find(js, quiet=self.held)
             optional = self.options.discards and not may_reserve
             if now is None or refused or optional or not accepts_publishers(now.config):
@@ -353,8 +355,7 @@ class ReplacedStream:
         if self.options.discards or fenced.config.get("sealed"):
             yield
             return
-        # A stream that was created in spite of the reservation has other subjects.
-        locked = (self.reservation.made and self.first is None) or not subjects_at_stake(fenced.config, new)
+        locked = (self.reservation.made and not self._bypassed) or not subjects_at_stake(fenced.config, new)
         losses, queues = js.connection.losses, await queue_origins(js, fenced.config) if self.saved else {}
         async with updates_until_deleted(js, self.stream, wait=not locked) as updates:
             yield
@@ -362,7 +363,7 @@ class ReplacedStream:
         if updates and not locked:
             raise RestoreError(
                 f"Another client updated stream {self.stream} just before its deletion, which unblocks publishers. "
-                f"{risk} Republish such messages. Stop that client, or raise max_streams, before you run again.",
+                f"{risk} Republish such messages. Stop that client before you run again.",
                 error="fence_lifted",
             )
         unseen = updates is None or accepts_publishers(fenced.config) or losses != js.connection.losses

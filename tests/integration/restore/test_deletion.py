@@ -14,7 +14,7 @@ import pytest
 from chaos.driver import Point, drive, kill_at
 from integration import rounds
 from integration.restore.test_eager_applications import RESTORE, Eager, before_each, config_of
-from servers import Server, oracle, wait_for
+from servers import Server, User, oracle, wait_for
 from servers.ansible import run_module
 from servers.fixtures import MakeCluster, MakeServer
 from servers.gate import Gate, Message
@@ -250,4 +250,25 @@ def test_a_copy_that_arrives_after_the_safety_backup(make_server: MakeServer, tm
     result = drive("stream", {**server.connection(), **options}, publish)
     assert result.get("error") == ("stream_busy" if retention == "workqueue" else None), result
     rounds.wait_messages(server, "A", 4)
+    assert rounds.messages(server, "A") == 4
+
+
+@pytest.mark.parametrize("advisories", [True, False])
+def test_a_bypassed_reservation_proves_nothing(make_server: MakeServer, tmp_path: Path, advisories: bool) -> None:
+    """A new deployment declares other subjects, right after the reservation and again before the deletion."""
+    rights = {"subscribe": {"allow": ["_INBOX.>", *["$JS.EVENT.ADVISORY.STREAM.>"] * advisories]}}
+    server, reserved = make_server(users=[User("operator", "APP", permissions=rights)]), []
+    _module, options = prepare(server, "recreate", tmp_path)
+
+    def deploy(point: Point, _running: Any) -> str:
+        reserves = point.name.endswith("make:STREAM.CREATE.answer#1")
+        reserved.extend([point] * reserves)
+        if reserves or point.name.endswith("delete_if_there:STREAM.DELETE#1"):
+            oracle.ask(server, "STREAM.UPDATE.A", {**CONFIG, "subjects": ["B.x"]})
+            rounds.publish(server, "B.x", b"new")
+        return ""
+
+    result = drive("stream", {**server.connection("operator"), **options}, deploy)
+    assert reserved
+    assert result.get("error") == "fence_lifted" if advisories else rounds.warned(result, "fence_unproven"), result
     assert rounds.messages(server, "A") == 4
