@@ -11,42 +11,19 @@ from __future__ import annotations
 
 import asyncio
 import bisect
-import typing as t
 
 from .._nats.api import JetStream
 from .._nats.deleted import stream_and_deleted
 from .._nats.errors import NatsError
 from .._nats.metadata import merged_at
-from .._nats.model import StoredMessage, StreamInfo
+from .._nats.model import StreamInfo
+from .._nats.search import Neighbours, around
 from .._nats.session import Session
 from .._repository.checks.compare import went_back
 from .._repository.checks.recovery import FindOverlap, Overlap, time_range
 from .._repository.local import merge_log
 from .._repository.manifest import Manifest
 from .._snapshot.states import gained_older, is_recreated, of_backup, time_ns
-
-
-class Neighbours(t.NamedTuple):
-    """The last live message up to a time, and the first one after it."""
-
-    before: StoredMessage | None
-    after: StoredMessage | None
-
-
-async def around(js: JetStream, stream: str, time: int, low: int, high: int) -> Neighbours:
-    """Search the sequences from `low` to `high`. Messages can be removed meanwhile, so only seen ones count."""
-    before = after = None
-    low = max(low, 1)
-    while low <= high:
-        middle = (low + high) // 2
-        message = await js.message(stream, middle, next_of=">", payload=False)
-        if message is None or not middle <= message.sequence <= high:
-            high = middle - 1
-        elif time_ns(message.time) > time:
-            high, after = middle - 1, message
-        else:
-            low, before = message.sequence + 1, message
-    return Neighbours(before, after)
 
 
 async def _window(js: JetStream, manifest: Manifest, info: StreamInfo) -> tuple[range, Neighbours]:

@@ -20,8 +20,8 @@ from ..._nats.fields import CONSUMER_FIELDS
 from ..._nats.known_fields import UnsupportedField, unsupported_consumer_fields, unsupported_consumer_values
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from ..._nats.normal import normal_stream
+from ..._nats.search import last_before
 from ..._nats.subjects import covers, filters_of, may_publish, overlaps
-from ..._restore.live.position import last_before
 from ..._restore.origins.sources import entries
 from ..declaration import consumer_request, request
 from .claims import Claim, Count, Counter, Release, may_have_given_up, span_of

@@ -23,6 +23,7 @@ from ..._nats.listing import subject_pages
 from ..._nats.metadata import SETTLING, has_note, with_note, with_notes, without_note
 from ..._nats.model import Json, StoredMessage, StreamInfo
 from ..._nats.normal import Change, changes, normal_stream
+from ..._nats.search import last_before
 from ..._nats.subjects import check_stream_name
 from ..._nats.unfinished import with_own_subjects
 from ..._repository.checks.backup import Backup
@@ -31,7 +32,6 @@ from ..._repository.errors import VerificationError
 from ..._repository.manifest import source_key
 from ..._restore.live.fence import give_subjects_back
 from ..._restore.live.marker import RestoreLock, marker_of
-from ..._restore.live.position import last_before
 from ..._restore.live.reservation import end_reservation
 from ..declaration import request, with_live_starts
 from ..desired import Comparison, compare_stream

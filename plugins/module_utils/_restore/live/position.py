@@ -13,6 +13,7 @@ from __future__ import annotations
 from ..._base.times import parse_ns
 from ..._nats.api import JetStream
 from ..._nats.model import ConsumerInfo, StreamInfo
+from ..._nats.search import last_before
 from ..._repository.manifest import ConsumerRecord
 
 
@@ -42,16 +43,3 @@ async def _position(js: JetStream, stream: StreamInfo, consumer: ConsumerInfo | 
         filters = config.get("filter_subjects") or [config.get("filter_subject") or ">"]
         return min([await last_before(js, stream, parse_ns(consumer.created), one) for one in filters])
     return 1
-
-
-async def last_before(js: JetStream, stream: StreamInfo, time_ns: int, subject: str) -> int:
-    """The sequence of the last message of a subject that is older than a time; 0 if there is none."""
-    low, high, found = max(stream.state.first_seq, 1), stream.last_seq, 0
-    while low <= high:
-        middle = (low + high) // 2
-        message = await js.message(stream.name, middle, next_of=subject, payload=False)
-        if message is None or message.sequence < middle or parse_ns(message.time) >= time_ns:
-            high = middle - 1
-        else:
-            found, low = message.sequence, message.sequence + 1
-    return found

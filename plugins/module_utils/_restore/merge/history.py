@@ -13,12 +13,12 @@ from __future__ import annotations
 import dataclasses
 import enum
 
-from ..._backup.continuity import around
 from ..._base.threads import in_thread
 from ..._base.times import format_ns, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.metadata import merged_at
 from ..._nats.model import StreamInfo
+from ..._nats.search import around
 from ..._nats.subjects import overlaps
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError

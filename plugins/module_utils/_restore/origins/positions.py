@@ -20,6 +20,7 @@ from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
 from ..._nats.model import Json, StreamInfo, StreamState, is_queue
+from ..._nats.search import last_before
 from ..._nats.subjects import filters_of
 from ..._repository.checks.backup import Backup
 from ..._repository.manifest import SourceRecord, name_hash, source_key
@@ -257,17 +258,9 @@ async def _estimated(
 
 async def last_until(js: JetStream, origin: StreamInfo, time: int) -> int:
     """The sequence before the first message that is younger than a time; the last sequence if there is none."""
-    low, high = max(origin.state.first_seq, 1), origin.last_seq
     if time_ns(origin.state.last_ts) <= time:
-        return high
-    while low <= high:
-        middle = (low + high) // 2
-        message = await js.message(origin.name, middle, next_of=">", payload=False)
-        if message is None or message.sequence < middle or time_ns(message.time) > time:
-            high = middle - 1
-        else:
-            low = message.sequence + 1
-    return low - 1
+        return origin.last_seq
+    return max(await last_before(js, origin, time + 1, ">"), origin.state.first_seq - 1)
 
 
 async def _after_so_many(
