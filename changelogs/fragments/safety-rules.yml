@@ -1,6 +1,7 @@
 ---
 bugfixes:
   - Retention keeps the backup set of a lost stream after a partial restore, also on a new backup host.
+  - A merge in another cluster of the same name neither releases a protected backup set nor makes the real merge skip jobs.
   - A confirmed restore uses the backup sets that its plan showed.
   - Runbooks read an off-site copy with the environment's credentials if those in ``jetstream_copies`` cannot, as 1.1.0 did.
   - Declarations accept long retention times in seconds, and saved ``nats`` CLI output beside them, as 1.1.0 did.

@@ -230,7 +230,7 @@ streams:
       C(whole) (fully replicated), C(consumers) and its replicas. Each replica reports its own C(last_seq) and
       C(messages).
     - C(merged_at) is the time at which a backup was merged into the stream. It requires that backup's repository in
-      O(backups).
+      O(backups) or O(place).
   returned: success
   type: list
   elements: dict

@@ -148,6 +148,8 @@ ci:
   - integration/releases/test_stored.py::test_reports
   - integration/releases/test_stored.py::test_places[shared-1.0.0]
   - unit/test_released_interface.py::test_all_of_a_release_is_still_there
+  - integration/backup/test_partial_recovery.py::test_a_rehearsal_under_the_same_name_is_no_recovery_of_a_drained_queue[merge-new_host]
+  - integration/restore/test_deletion.py::test_a_bypassed_reservation_proves_nothing
   - integration/restore/test_deletion.py::test_without_a_reservation_a_late_update_is_reported
   - integration/site/test_fenced_backups.py::test_a_stored_fence_is_not_restored
   - integration/known_issues/test_shard_metrics.py

@@ -70,7 +70,7 @@ PLANTED = {
     ),
     "partial_merge_releases_set": Patch("_repository/checks/recovery.py", "one.completes(backup) for", "True for"),
     "backup_keeps_site_fence": Patch("_nats/unfinished.py", "_without_markers(unfenced_config(config))", "config"),
-    "copy_drops_merge_log": Patch("_repository/transfer.py", "merge_log.all_logs(source.public_records)", "{}"),
+    "copy_drops_merge_log": Patch("_repository/transfer.py", "source.merge_logs.parts", "{}"),
     "skips_unread": _after_verification(_SKIP),
     "skips_unread_and_warns": _after_verification(_SKIP, _EXCUSE),
     "warns_needlessly": _after_verification(_EXCUSE),

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import functools
 import time
 import typing as t
 from collections import Counter, defaultdict
@@ -15,7 +16,6 @@ from collections import Counter, defaultdict
 from ansible.module_utils.parsing.convert_bool import boolean
 
 from .._base.notes import Note
-from .._base.paths import is_address
 from .._base.text import count, listing
 from .._cluster.findings import copies, sourcing, strays
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
@@ -102,7 +102,7 @@ async def info(context: Context) -> Outcome:
         "schema": SCHEMA,
         "scope": "cluster",
         "missing": [*_missing(picture), *_notes(held), *unlisted],
-        **picture_values(_with_merge_times(picture, known), streams=lists),
+        **picture_values(await asyncio.to_thread(_with_merge_times, picture, known, place), streams=lists),
         **_summary(context, picture.streams),
         **finding_values(strays.held_back(found, astray)),
         "stray_copies": [strays.values(picture, one) for one in astray],
@@ -122,21 +122,26 @@ async def info(context: Context) -> Outcome:
 def _merge_times(known: Known, accounts: t.Mapping[str, str], place: RemoteSets | None) -> t.Callable[[State], int]:
     """Returns a lookup of the time of a stream's last merge, in the merge log beside its newest backup."""
     paths = {(one.account, one.stream): one.path for one in newest(known[0], accounts)}
+    opened = {
+        one.path: history.logs for history in (place.accounts.values() if place else ()) for one in history.newest
+    }
+    logs_in = functools.cache(merge_log.in_account)
 
     def last_merge(stream: State) -> int:
-        path, log = paths.get(stream.key, ""), list[merge_log.MergeRecord]()
-        if path and not is_address(path):
-            log = merge_log.of_backup(path).read_if_possible()
-        elif path and place:
-            log = place.accounts[path.split("/")[-3]].merges(stream.stream)
-        return max((one.at for one in log if one.at >= stream.created and not one.plain), default=stream.traits.merged)
+        if (path := paths.get(stream.key, "")) in opened:
+            log = opened[path].merges(stream.stream)
+        else:
+            log = merge_log.of_backup(path, logs_in).read_if_possible() if path else []
+        return max(
+            (one.at for one in log if one.produced(stream.created) and not one.plain), default=stream.traits.merged
+        )
 
     return last_merge
 
 
-def _with_merge_times(picture: Picture, known: Known) -> Picture:
-    """For `merged_at`. An object store is not asked, because that would take a request for each stream."""
-    last_merge = _merge_times(known, picture.accounts, None)
+def _with_merge_times(picture: Picture, known: Known, place: RemoteSets | None) -> Picture:
+    """For `merged_at`."""
+    last_merge = _merge_times(known, picture.accounts, place)
     streams = (
         dataclasses.replace(one, traits=one.traits._replace(merged=last_merge(of_live(one)))) for one in picture.streams
     )

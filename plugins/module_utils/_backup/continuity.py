@@ -34,15 +34,14 @@ async def _window(js: JetStream, manifest: Manifest, info: StreamInfo) -> tuple[
     return range(older.sequence + 1 if older else 1, end.after.sequence if end.after else info.last_seq + 1), end
 
 
-def logged_merges(session: Session, info: StreamInfo, log: merge_log.MergeLog) -> merge_log.Merges:
+def logged_merges(session: Session, info: StreamInfo, records: merge_log.Merges) -> merge_log.Merges:
     """The merges and restores that made the live stream."""
-    target = merge_log.target_of(session.js, session.account, info.name)
-    return merge_log.in_effect(log.read_if_possible(), target, info)
+    return merge_log.in_effect(records, merge_log.target_of(session.js, session.account, info.name), info)
 
 
 def logged_since(session: Session, manifest: Manifest, info: StreamInfo, log: merge_log.MergeLog) -> bool:
     """Whether the merge log has a merge of the stream after its backup."""
-    return any(one.at > time_ns(manifest.started_at) for one in logged_merges(session, info, log))
+    return any(one.at > time_ns(manifest.started_at) for one in logged_merges(session, info, log.read_if_possible()))
 
 
 async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, log: merge_log.MergeLog) -> bool:

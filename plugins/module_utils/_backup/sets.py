@@ -12,7 +12,6 @@ import datetime
 import os
 import typing as t
 
-from .._base.files import FileError
 from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.threads import Worker, entered, in_thread
@@ -203,7 +202,7 @@ class SetBackup(AccountBackup):
         return directory_of(self._newest(), name)
 
     def _log(self, name: str) -> merge_log.MergeLog:
-        return merge_log.of_stream(self._repository.merge_logs, name)
+        return self._repository.merge_logs.of(name)
 
     def _newest(self) -> str:
         return self._previous.path if self._previous else self._path
@@ -238,7 +237,7 @@ class SetBackup(AccountBackup):
         noted = self._previous.about.vanished.get(stream) if self._previous and self._previous.about else None
         earlier = noted.sets if noted else ()
         info = await self._session.run(lambda js: js.stream_info(stream))
-        recovery = Recovery(manifest, info, logged_merges(self._session, info, self._log(stream)))
+        recovery = Recovery(manifest, info, logged_merges(self._session, info, self._log(stream).read_if_possible()))
         if name in earlier or recovery.was_partial:
             find_overlap = live_overlap(self._session)
             return saved and await in_thread(lambda _stop: recovery.is_complete(find_overlap))
@@ -270,12 +269,10 @@ class SetBackup(AccountBackup):
         live.update({name: one.state for name, one in new.items()})
         configs = {name: one.config for some in (listed, new) for name, one in some.items()}
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
-        has_logs = False
-        with contextlib.suppress(FileError):  # as in `read_if_possible`
-            has_logs = bool(merge_log.all_logs(self._repository.merge_logs))
+        logs = merge_log.MergeLogs(self._repository.merge_logs.records)  # a restore can have ended during this run
 
         def merges(name: str) -> merge_log.Merges:
-            return logged_merges(self._session, listed[name], self._log(name)) if has_logs and name in listed else ()
+            return logged_merges(self._session, listed[name], logs.merges(name)) if name in listed else ()
 
         sets = self._writer.sets()
         self._vanished = vanished_streams(sets, self._previous, live, given_up, self._recovered, configs, merges)

@@ -13,6 +13,7 @@ import typing as t
 from .._nats.model import Json
 from .._store.place import MissingStoreLibraryError, StoreError
 from .errors import BackupError
+from .local.merge_log import MergeLogs
 from .local.sets import BackupSet
 from .records import Records
 
@@ -52,16 +53,17 @@ class Repository(abc.ABC):
     records: Records
     #: Never encrypted, for runs without a key. They must not name streams.
     public_records: Records
-    #: The merge logs among them, for reading. That sends no request: see `load_merge_logs`.
-    merge_logs: Records
+    #: The merge logs among them.
+    merge_logs: MergeLogs
     retention: Retention
 
     def address_of(self, path: str) -> str:
         """The address of the set or backup whose files are in the directory `path`."""
         return path
 
-    def load_merge_logs(self) -> None:  # noqa: B027 - a directory reads them when they are needed
-        """Bring `merge_logs` up to date."""
+    def load_merge_logs(self) -> None:
+        """Bring `merge_logs` up to date. Reading them then sends no request."""
+        self.merge_logs = MergeLogs(self.public_records)
 
     @abc.abstractmethod
     def set_names(self) -> list[str]:

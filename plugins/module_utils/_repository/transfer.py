@@ -19,7 +19,6 @@ from .._base.notes import Note
 from .._nats.model import Json
 from .._store.place import LOST, StoreError
 from .errors import BackupError
-from .local import merge_log
 from .prune import Pin
 from .repository import Repository
 
@@ -54,11 +53,9 @@ class Transfer(abc.ABC):
         self._plan()
         # Before the sets: a merge from a set without its log would return finished jobs.
         with self._copying("merge logs"):
-            logs = merge_log.all_logs(source.public_records)
-            there = set(target.public_records.names(merge_log.DIRECTORY) if logs else ())
-            for log in logs:
+            for log in map(source.merge_logs.named, source.merge_logs.parts):
                 with self._copying("merge log"):
-                    self.new_records |= log.copy_to(target.public_records, there, check=check)
+                    self.new_records |= log.copy_to(target.merge_logs, check=check)
         names = sorted(set(self._copy_sets()), reverse=True)
         with self._copying("pins"):
             now = datetime.datetime.now(datetime.timezone.utc)

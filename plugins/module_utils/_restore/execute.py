@@ -29,6 +29,7 @@ from .finalize import finish_stream, notes_on_loss
 from .job import RestoreJob
 from .live.delete import clear_hidden_stream, delete_leftover, remove_failed_restore
 from .live.marker import RestoreLock, marker_of
+from .merge.log import note_partial_restore
 from .model import Action, Choice, Phase, Plan
 from .origins.ahead import notes_on_lead
 from .origins.empty_mirrors import align_empty_mirrors, watch_empty_mirrors
@@ -164,6 +165,7 @@ class Execution:
         js, job, plan, delivery = self._js, self._job, self.plan, self._delivery
         self.phase = Phase.FINALIZE
         await job.replaced.note_arrival(js, self._arrived)
+        self._warnings += await note_partial_restore(job, self._arrived) if self._is_marked else []
         self._mirrors = await align_empty_mirrors(js, self._arrived, job.target) if self._is_marked else {}
         await delivery.drop_finished_jobs(self._arrived)
         final = await self._settle_sources()

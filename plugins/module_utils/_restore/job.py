@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import functools
+import time
 import typing as t
 
 from .._base.notes import Note
@@ -46,6 +47,7 @@ class RestoreJob:
     rolls_back: bool = False
     #: The requests that the preflight chose for this rollback. A run that resumes a killed one has none.
     planned: Choice | None = None
+    began: float = dataclasses.field(default_factory=time.monotonic)
 
     @property
     def name(self) -> str:

@@ -4,12 +4,14 @@
 """A backup set stays until its stream has all lost messages again, whichever host backs it up."""
 
 import functools
-import time
+import json
 
 import pytest
 
+from chaos.driver import kill_at
 from integration import rounds
 from integration.backup.test_last_good_copy import Hosts
+from integration.users import give_to_user, home_of_user, run_as_user
 from servers import oracle
 from servers.ansible import run_module
 
@@ -125,16 +127,87 @@ def test_a_rehearsal_releases_no_set(name, make_server, tmp_path):
     assert loss.backup()
 
 
-def test_a_restore_into_a_server_of_the_same_name_releases_no_drained_queue(make_server, tmp_path):
-    loss = Loss(make_server(), tmp_path, {"retention": "workqueue"})
-    time.sleep(2)  # as below: before 2.15, the other server gives the stream its original creation time
+@pytest.mark.lines
+@pytest.mark.parametrize("host", ["", "new_host", "diskless_host"])
+@pytest.mark.parametrize("merges", [False, True], ids=["restore", "merge"])
+def test_a_rehearsal_under_the_same_name_is_no_recovery_of_a_drained_queue(merges, host, make_server, tmp_path):
+    loss, staging = Loss(make_server(), tmp_path, {"retention": "workqueue"}), make_server()
+    if merges:
+        rounds.create_stream(staging, "ORDERS", retention="workqueue")
+        rounds.publish(staging, "ORDERS.x", b"test")
     loss.recreate()
+    if host:
+        getattr(loss, host)()
     assert loss.backup()
     rounds.publish(loss.server, "ORDERS.x", *[b"new"] * 200)
     oracle.ask(loss.server, "STREAM.PURGE.ORDERS")
-    time.sleep(2)  # the creation times of one stream's replicas can differ by this much
-    loss.merge(make_server())
+    loss.merge(staging)
     assert loss.backup()
+    loss.merge()
+    assert rounds.messages(loss.server, "ORDERS") == 100
+    oracle.ask(loss.server, "STREAM.PURGE.ORDERS")
+    loss.server.restart()
+    assert not loss.backup()
+
+
+@pytest.mark.slow
+@pytest.mark.lines
+def test_every_replica_recognizes_a_merge(make_cluster, tmp_path):
+    """Replicas report different creation times for a restored stream, and other ones after a restart."""
+    cluster, path = make_cluster(), tmp_path / "repository" / "APP"
+    rounds.create_stream(cluster, "ORDERS", retention="workqueue", num_replicas=3)
+    rounds.publish(cluster, "ORDERS.x", b"1", b"2")
+    rounds.backup_account(cluster, path, sets=True)
+    options = {"set": "latest", "on_conflict": "merge", "safety_path": str(tmp_path / "safe")}
+    oracle.ask(cluster, "STREAM.PURGE.ORDERS")
+    assert rounds.restore_account(cluster, path, **options)["changed"]
+    oracle.ask(cluster, "STREAM.PURGE.ORDERS")
+    for _round in range(4):
+        cluster.stream_leader("ORDERS").restart()
+        cluster.wait_ready()
+        cluster.wait_stream_current("ORDERS")
+        assert not rounds.restore_account(cluster, path, **options)["changed"]
+
+
+@pytest.mark.parametrize("point", ["STREAM.UPDATE#1", "STREAM.UPDATE.answer#1"])
+def test_a_killed_partial_restore_protects_its_set(point, make_server, tmp_path):
+    loss = Loss(make_server(), tmp_path, {})
+    options = {"set": loss.good, "streams": ["ORDERS"], "since": "91"}
+    kill_at("account_restore", {**loss.server.connection(), "path": str(loss.account), **options}, point)
+    rounds.restore_account(loss.server, loss.account, **options)
+    assert rounds.messages(loss.server, "ORDERS") == 10
+    assert loss.backup()
+
+
+@pytest.mark.parametrize("exists", [False, True], ids=["restore", "merge"])
+def test_a_partial_restore_from_a_read_only_repository_asks_for_a_pin(exists, make_server):
+    with home_of_user() as home:
+        loss = Loss(make_server(), home, {})
+        if exists:
+            loss.recreate()
+        options = {"path": str(loss.account), "set": loss.good, "streams": ["ORDERS"], "since": "91"}
+        options |= {"on_conflict": "merge", "safety_path": str(home / "safe")}
+        give_to_user(home)
+        loss.account.chmod(0o500)
+        done = run_as_user("jetstream_account_restore", {**loss.server.connection(), **options})
+        loss.account.chmod(0o700)
+        (warning,) = rounds.warned(done, "merge_not_logged")
+        assert f"Pin backup set {loss.good}" in warning
+        assert rounds.messages(loss.server, "ORDERS") == 10 + exists
+
+
+def test_the_merge_note_of_release_1_1_releases_only_its_own_backup(make_server, tmp_path):
+    loss = Loss(make_server(), tmp_path, {"retention": "workqueue"})
+    own = json.loads((loss.account / loss.good / "ORDERS" / "backup.json").read_text())["state"]["last_ts"]
+    loss.recreate()
+    assert loss.backup()
+    rounds.publish(loss.server, "ORDERS.x", *[b"new"] * 200)
+    info = oracle.stream_info(loss.server, "ORDERS")
+    oracle.ask(loss.server, "STREAM.PURGE.ORDERS")
+    for last_message in (info["state"]["last_ts"], own):
+        note = {"natsops.merged": f"{info['ts']} mark {last_message}"}
+        oracle.ask(loss.server, "STREAM.UPDATE.ORDERS", {**info["config"], "metadata": note})
+        assert loss.backup() == (last_message != own)
 
 
 def test_restored_messages_need_a_new_backup_first(make_server, tmp_path):

@@ -327,15 +327,15 @@ def of_manifest(manifest: Manifest, path: str, account: str, merges: Merges | No
 class History:
     """The finished sets of the account `name` in a directory. `place_streams` has the same for a store."""
 
-    def __init__(self, name: str, sets: t.Sequence[BackupSet]) -> None:
-        self.name, self.sets = name, sets
+    def __init__(self, name: str, sets: t.Sequence[BackupSet], logs: merge_log.MergeLogs) -> None:
+        self.name, self.sets, self.logs = name, sets, logs
         #: About backups that were needed, and cannot be read.
         self.warnings: list[Note] = []
 
     def lost(self, name: str, stream: str) -> KnownBackup | None:
         """The backup of lost messages in the set `name`."""
         directory = os.path.join(os.path.dirname(self.sets[0].path), name, stream)
-        one, why = _known(directory, self.name, merge_log.of_backup(directory).read_if_possible())
+        one, why = _known(directory, self.name, self.logs.merges(stream))
         self.warnings += _unusable(directory, why)
         return one
 
@@ -350,9 +350,7 @@ class History:
 def histories(context: Context) -> list[History]:
     """The accounts with sets in `backups`."""
     paths = (os.path.realpath(normal_path(one)) for one in context.params.get("backups") or ())
-    return [
-        History(name, [one for one in sets if one.whole]) for path in paths for name, sets in _accounts(path, _DEPTH)
-    ]
+    return [one for path in paths for one in _accounts(path, _DEPTH)]
 
 
 def vanished(found: t.Iterable[History], accounts: t.Mapping[str, str]) -> tuple[list[KnownBackup], list[Accepted]]:
@@ -412,11 +410,13 @@ def _different_backups(history: History, since: float) -> dict[str, list[str]]:
     return found
 
 
-def _accounts(path: str, depth: int) -> t.Iterator[tuple[str, list[BackupSet]]]:
-    """The directories of accounts in a repository, or the one in `path`: their names and their sets."""
+def _accounts(path: str, depth: int) -> t.Iterator[History]:
+    """The accounts in a repository, or the one in `path`."""
     sets = sets_of(path)
     if sets:
-        yield account_of(os.path.basename(path)), sets
+        yield History(
+            account_of(os.path.basename(path)), [one for one in sets if one.whole], merge_log.in_account(path)
+        )
     elif depth:
         for directory in subdirectories(path):
             yield from _accounts(directory, depth - 1)

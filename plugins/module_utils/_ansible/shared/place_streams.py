@@ -13,8 +13,7 @@ from ..._base.paths import account_of
 from ..._base.times import parse_ns
 from ..._cluster.picture.inventory import KnownBackup
 from ..._repository.errors import BackupError
-from ..._repository.local import merge_log
-from ..._repository.local.merge_log import MergeRecord, Merges
+from ..._repository.local.merge_log import MergeLogs, Merges
 from ..._repository.remote.layout import SetHead, read_set
 from ..._repository.remote.records import PublicRecords
 from ..._repository.remote.sets import Source
@@ -43,7 +42,7 @@ class StoredHistory(History):
         self._store, self._directory, self._heads, self._identities = store, directory, heads, identities
         source = self._open(heads[-1].name)
         opened, manifests = source.backup_set, source.manifests()
-        super().__init__(account_of(directory), [opened])
+        super().__init__(account_of(directory), [opened], MergeLogs(PublicRecords(store, directory)))
         self._manifests = {heads[-1].name: manifests}
         self.newest = [of_manifest(one, f"{opened.path}/{stream}", self.name) for stream, one in manifests.items()]
 
@@ -63,12 +62,8 @@ class StoredHistory(History):
         manifest = self._manifests[name].get(stream)
         return of_manifest(manifest, f"{path}/{stream}", self.name, merges) if manifest else None
 
-    def merges(self, stream: str) -> list[MergeRecord]:
-        """The merge log of a stream."""
-        return merge_log.of_stream(PublicRecords(self._store, self._directory), stream).read_if_possible()
-
     def lost(self, name: str, stream: str) -> KnownBackup | None:
-        return self._backup(name, stream, self.merges(stream))
+        return self._backup(name, stream, self.logs.merges(stream))
 
     def backups(self, stream: str, since: float) -> t.Iterator[KnownBackup]:
         later = (one.name for one in reversed(self._heads) if parse_ns(one.finished_at) >= since * 1e9)

@@ -103,14 +103,13 @@ class Backup:
     notes: t.Mapping[str, Json] | None = None
     #: The backup in its repository, if `path` is a download.
     origin: str = ""
+    #: The fence that the stream had (see `fence_of`). `config` and `consumers` are without it.
+    fence: str = ""
 
     @property
     def address(self) -> str:
         """What results and messages call it."""
         return self.origin or self.path
-
-    #: The fence that the stream had (see `fence_of`). `config` and `consumers` are without it.
-    fence: str = ""
 
     @property
     def sources(self) -> tuple[SourceRecord, ...]:

@@ -79,10 +79,10 @@ class Recovery:
         reused = state.messages and state.first_seq <= backup.state.last_seq and time_ns(state.first_ts) > last_ns
         if not backup.state.messages or (not reused and any(one.completes(backup) for one in self.merges)):
             return True
-        # Release 1.1.0 noted merges in the stream's metadata.
+        # Release 1.1.0 noted merges in the stream's metadata. The time of the last message identifies their backup.
         note = last_merge(config)
         noted = note.time_ns > time_ns(backup.started_at)
-        if noted and note.whole_ns >= last_ns and not went_back(backup, state, config):
+        if noted and note.whole_ns == last_ns and not went_back(backup, state, config):
             return True
         may_lack_some = self._may_have_removed_some() and not (self._own_merges or noted)
         if not state.messages or time_ns(state.first_ts) > (last_ns if may_lack_some else first_ns):

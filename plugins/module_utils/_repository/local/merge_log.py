@@ -17,7 +17,9 @@ from __future__ import annotations
 import base64
 import contextlib
 import dataclasses
+import functools
 import hashlib
+import itertools
 import json
 import os
 import re
@@ -27,8 +29,8 @@ from ..._base import shapes as s
 from ..._base.files import FileError
 from ..._nats.model import StreamInfo
 from ..._snapshot.ranges import Ranges
-from ..._snapshot.states import CLOCKS_NS, time_ns
-from ..._store.place import StoreError, ignoring
+from ..._snapshot.states import time_ns
+from ..._store.place import ignoring
 from .. import formats
 from ..errors import BackupError, InvalidBackupError
 from ..manifest import Manifest
@@ -42,6 +44,8 @@ if t.TYPE_CHECKING:
 DIRECTORY = "merges"
 NAME = re.compile(r"([0-9a-f]{32})(-[0-9a-f]{32})?\.json")
 _KEPT = 100
+# An outage of the store is raised, because the log can be the only evidence of a partial restore.
+_unless_refused = ignoring("store_denied", "store_archived", "backup_invalid")
 _SERVER_ID = re.compile("N[A-Z2-7]{55}")
 _RANGES = ("returned", "redelivered")
 _RECORD = s.record(
@@ -52,7 +56,11 @@ _RECORD = s.record(
     },
     only=True,
 )
-_LOG = s.record({"merges": s.listed(_RECORD)})
+# Release 1.2.0 rejects other fields in a record, so these are in a parallel list.
+_STREAM = ("created", "started")
+_LOG = s.record(
+    {"merges": s.listed(_RECORD)}, {"streams": s.listed(s.record(dict.fromkeys(_STREAM, s.count), only=True))}
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,6 +85,16 @@ class MergeRecord:
     complete_until: int = 0
     #: It was a plain restore that the stream cannot show. Later merges ignore the record.
     plain: bool = False
+    #: The creation time that the resulting stream reported, and when the run began. Release 1.2.0 wrote neither.
+    created: int = dataclasses.field(default=0, compare=False)
+    started: int = dataclasses.field(default=0, compare=False)
+
+    def produced(self, created: int) -> bool:
+        """Whether the stream with this creation time is its result, and not a namesake in another cluster.
+
+        A stream can keep an old creation time. Other replicas, and a restarted server, report one within the run.
+        """
+        return created == self.created or self.started <= created <= self.at
 
     def completes(self, manifest: Manifest) -> bool:
         """Whether the merge returned everything that the stream lacked of this backup."""
@@ -119,54 +137,72 @@ class MergeLog(t.NamedTuple):
     records: Records
     folder: str
     name: str
-
-    def parts(self) -> list[str]:
-        """The names of its records."""
-        own = re.compile(rf"{self.name.removesuffix('.json')}(-[0-9a-f]{{32}})?\.json")
-        return list(filter(own.fullmatch, self.records.names(self.folder)))
+    #: The index that knows its parts. A log outside of a repository has none.
+    logs: MergeLogs | None = None
 
     def read(self) -> list[MergeRecord]:
         """The merges, the oldest first; none if the log is missing."""
-        return sorted({one for part in self.parts() for one in self._part(part)}, key=lambda one: one.at)
+        parts = {self.name, *(self.logs.parts.get(self.name, ()) if self.logs else ())}
+        return sorted({one for part in sorted(parts) for one in self._part(part)}, key=lambda one: one.at)
 
     def _part(self, name: str) -> list[MergeRecord]:
         return parse(self.records.read(self.folder, name) or b"", self.records.location(self.folder, name))
 
     def read_if_possible(self) -> list[MergeRecord]:
-        """For backups and checks, which must go on. Without a record they only keep a backup set longer."""
-        try:
+        """For backups and checks, which must go on. They then judge by the stream's messages alone."""
+        with _unless_refused, contextlib.suppress(BackupError, FileError):
             return self.read()
-        except (BackupError, StoreError, FileError):
-            return []
+        return []
 
     def add(self, merges: Merges) -> None:
         """Write the merges that the log lacks."""
         if merges and (content := extended(self.read(), merges)):
             self.records.write(self.folder, self.name, content)
 
-    def copy_to(self, target: Records, there: t.Container[str], *, check: bool) -> bool:
-        """Give `target`, whose logs have the names `there`, the merges that it lacks. Returns whether it lacked any."""
+    def copy_to(self, target: MergeLogs, *, check: bool) -> bool:
+        """Give `target` the merges that it lacks. Returns whether it lacked any."""
         content = extended([], self.read())
         name = self.name.replace(".", f"-{_hash(content.decode())}.")
-        if not content or name in there:
+        if not content or name in target.parts.get(self.name, ()):
             return False
         with ignoring("store_denied"), contextlib.suppress(InvalidBackupError):
-            if set(parse(content, name)) <= set(self._replace(records=target).read()):
+            if set(parse(content, name)) <= set(target.named(self.name).read()):
                 return False
         if not check:
-            target.write(self.folder, name, content)
+            target.records.write(self.folder, name, content)
         return True
 
 
-def all_logs(records: Records) -> list[MergeLog]:
-    """The logs in the public records of a repository."""
-    names = {f"{found[1]}.json" for found in map(NAME.fullmatch, records.names(DIRECTORY)) if found}
-    return [MergeLog(records, DIRECTORY, name) for name in sorted(names)]
+class MergeLogs:
+    """The logs in the public records of a repository. They are listed once, because each stream can have one."""
+
+    def __init__(self, records: Records) -> None:
+        self.records = records
+
+    @functools.cached_property
+    def parts(self) -> dict[str, list[str]]:
+        """The names of the records, by the names of their logs."""
+        parts: dict[str, list[str]] = {}
+        for found in filter(None, map(NAME.fullmatch, self.records.names(DIRECTORY))):
+            parts.setdefault(f"{found[1]}.json", []).append(found[0])
+        return parts
+
+    def named(self, name: str) -> MergeLog:
+        return MergeLog(self.records, DIRECTORY, name, self)
+
+    def of(self, stream: str) -> MergeLog:
+        return self.named(f"{_hash(stream)}.json")
+
+    def merges(self, stream: str) -> list[MergeRecord]:
+        """`read_if_possible`, without a request for a stream that has no log."""
+        with _unless_refused, contextlib.suppress(BackupError, FileError):
+            return log.read() if (log := self.of(stream)).name in self.parts else []
+        return []
 
 
-def of_stream(records: Records, stream: str) -> MergeLog:
-    """The log of a stream in the public records of a repository."""
-    return MergeLog(records, DIRECTORY, f"{_hash(stream)}.json")
+def in_account(path: str) -> MergeLogs:
+    """The logs beside the sets in a directory."""
+    return MergeLogs(DirectoryRecords(path))
 
 
 def in_directory(path: str) -> MergeLog:
@@ -174,20 +210,21 @@ def in_directory(path: str) -> MergeLog:
     return MergeLog(DirectoryRecords(os.path.dirname(path)), os.path.basename(path), MERGES)
 
 
-def of_backup(path: str) -> MergeLog:
-    """The log for the directory of any local backup."""
+def of_backup(path: str, logs_in: t.Callable[[str], MergeLogs] = in_account) -> MergeLog:
+    """The log for the directory of any local backup. `logs_in`: a cached `in_account`, for many backups."""
     parent, stream = os.path.split(os.path.realpath(path))
     account, name = os.path.split(parent)
     in_set = is_set_name(name) or name == LATEST
-    return of_stream(DirectoryRecords(account), stream) if in_set else in_directory(os.path.join(parent, stream))
+    return logs_in(account).of(stream) if in_set else in_directory(os.path.join(parent, stream))
 
 
 def parse(content: bytes, path: str) -> list[MergeRecord]:
     """The records in the content of the log `path`. Raises BackupError."""
     try:
+        log = formats.read_note(content, _LOG, path) if content else {"merges": []}
         return [
-            MergeRecord(**{**one, **{name: Ranges.load(base64.b64decode(one[name])) for name in _RANGES}})
-            for one in (formats.read_note(content, _LOG, path)["merges"] if content else ())
+            MergeRecord(**{**one, **stream, **{name: Ranges.load(base64.b64decode(one[name])) for name in _RANGES}})
+            for one, stream in zip(log["merges"], itertools.chain(log.get("streams", ()), itertools.repeat({})))
         ]
     except ValueError as exc:
         raise InvalidBackupError(
@@ -203,16 +240,15 @@ def extended(before: Merges, records: t.Iterable[MergeRecord]) -> bytes:
         {**vars(one), **{name: base64.b64encode(getattr(one, name).dump()).decode() for name in _RANGES}}
         for one in after
     ]
-    return b"" if after == before else json.dumps(s.stamped({"merges": merges}), indent=1).encode() + b"\n"
+    log = {"merges": merges, "streams": [{name: one.pop(name) for name in _STREAM} for one in merges]}
+    return b"" if after == before else json.dumps(s.stamped(log), indent=1).encode() + b"\n"
 
 
 def lineage(records: t.Iterable[MergeRecord], target: str, created: str) -> list[MergeRecord]:
     """The merges that led to the stream with this creation time, newest first. Recreating a stream ends them."""
     found, born = [], time_ns(created)
     for one in sorted(set(records), key=lambda one: -one.at):
-        # A rehearsal in a cluster of the same name has the same target, but its restore created another stream.
-        elsewhere = one.plain and one.complete_until and abs(one.previous - born) > CLOCKS_NS
-        if one.target == target and born <= one.at and not elsewhere:
+        if one.target == target and one.produced(born):
             found.append(one)
             born = one.previous
     return found

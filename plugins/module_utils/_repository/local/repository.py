@@ -41,7 +41,8 @@ class DirectoryRepository(Repository):
 
     def __init__(self, path: str) -> None:
         self.address = self.path = path
-        self.records = self.public_records = self.merge_logs = DirectoryRecords(path)
+        self.records = self.public_records = DirectoryRecords(path)
+        self.load_merge_logs()
         self.retention = DirectoryRetention(path)
         self._listed: list[BackupSet] = []
 

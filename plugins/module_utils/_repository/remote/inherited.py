@@ -155,14 +155,12 @@ class Heir:
 
         New messages soon hide a loss, and this host can be lost too. So the store keeps a label for each.
         """
-        records, lost = PublicRecords(labels.store, labels.account), []
-        logs = {one.name for one in merge_log.all_logs(records)}
+        logs, lost = merge_log.MergeLogs(PublicRecords(labels.store, labels.account)), []
         for old in backups:
             stream, label = old.stream, f"{name}.{LOST}-{sha256(old.stream)[:32]}"
             lacks = not self.confirmed(stream) and (stream, name) not in self.recovered
             if lacks and (new := newest.get(stream)):
-                log = merge_log.of_stream(records, stream)
-                merges = merge_log.before_backup(log.read_if_possible() if log.name in logs else (), new)
+                merges = merge_log.before_backup(logs.merges(stream), new)
                 info = StreamInfo(new.config, new.state, new.created, answered_at=new.finished_at)
                 recovery = Recovery(old, info, merges)
                 was_lost = stream in recorded or label in labels or recovery.shows_loss

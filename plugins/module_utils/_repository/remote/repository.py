@@ -71,7 +71,8 @@ class StoreRepository(Repository):
             lambda: (*self._encryption.recipients, *self._encryption.metadata_recipients),
             self.keys,
         )
-        self.public_records = self.merge_logs = PublicRecords(store, self.account)
+        self.public_records = PublicRecords(store, self.account)
+        self.merge_logs = merge_log.MergeLogs(self.public_records)
         self.retention = StoreRetention(store, self.account, self.records, lambda: Locks(store.place, login or Login()))
 
     @contextlib.contextmanager
@@ -85,7 +86,7 @@ class StoreRepository(Repository):
         return "/".join((self.address, *pathlib.PurePath(path).relative_to(self.path).parts))
 
     def load_merge_logs(self) -> None:
-        self.merge_logs = LoadedRecords(self.store, self.account, merge_log.DIRECTORY)
+        self.merge_logs = merge_log.MergeLogs(LoadedRecords(self.store, self.account, merge_log.DIRECTORY))
 
     @functools.cached_property
     def holdings(self) -> StoredData:

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 import os
 import socket
 import time
@@ -25,9 +24,9 @@ from ..._repository.errors import BackupError, ConflictError
 from ..._repository.local import merge_log, safety
 from ..._repository.local.directory import MERGES
 from ..._repository.local.merge_log import MergeRecord, place_of
-from ..._snapshot.states import time_ns
 from ..job import RestoreJob
 from ..safety_backup import ReplacedStream
+from .log import with_result
 from .resume import MERGING, set_of
 
 # Bytes. A smaller stream gets a whole snapshot again, because only that says which messages are pending.
@@ -39,6 +38,7 @@ class MergedStream(ReplacedStream):
 
     merges = True
     _record: MergeRecord
+    _began: float
     # When publishers were blocked and unblocked, on the monotonic clock.
     _closed_at = _opened_at = 0.0
 
@@ -91,17 +91,14 @@ class MergedStream(ReplacedStream):
 
     def note_merge(self, sending: RestoreJob, record: MergeRecord) -> None:
         """The merged snapshot is complete, and `sending` restores it. `record`: for the merge log, without its time."""
-        state, self._record = t.cast("Backup", self.saved).state, record
+        state, self._record, self._began = t.cast("Backup", self.saved).state, record, sending.began
         self.continue_with(sending.backup, sending.options)
         self.lost = {"messages": state.messages, "last_seq": state.last_seq, "merged_seq": sending.backup.up_to}
 
     async def note_arrival(self, js: JetStream, info: StreamInfo) -> None:
         """Without this note, a later run would take the merged stream for another one. Raises PathError."""
-        at = max(time_ns(info.answered_at) or time.time_ns(), time_ns(info.created))
-        log = os.path.join(self.path, MERGES)
-        if content := merge_log.extended(
-            merge_log.of_backup(self.path).read(), [dataclasses.replace(self._record, at=at)]
-        ):
+        log, record = os.path.join(self.path, MERGES), with_result(js, self._record, info, self._began)
+        if content := merge_log.extended(merge_log.of_backup(self.path).read(), [record]):
             await to_its_end(lambda _stop: self.directory.write(log, content))
         await self._note(js, safety.ARRIVED)
         self.arrived = True

@@ -11,6 +11,7 @@ is rolled back. Afterwards it is copied to the repository, where backups and run
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 import os
 import time
@@ -29,7 +30,7 @@ from ..._repository.local.set_file import Vanished
 from ..._repository.local.sets import LATEST
 from ..._repository.local.vanished import unconfirmed
 from ..._repository.repository import Repository
-from ..._snapshot.states import time_ns
+from ..._snapshot.states import CLOCKS_NS, time_ns
 from ..._store.place import StoreError
 from ..job import RestoreJob
 from .resume import other_set, repository_of, set_of
@@ -78,60 +79,88 @@ def kept_creation(job: RestoreJob, info: StreamInfo) -> bool:
     manifest = job.backup.manifest
     if manifest is None or manifest.created != info.created or info.last_seq <= job.backup.up_to:
         return False
-    merges = logged_merges(job.replaced.session, info, _log(job))
+    merges = logged_merges(job.replaced.session, info, _log(job).read_if_possible())
     return any(one.backup == id_of(job.backup) and (one.complete_until or not one.plain) for one in merges)
 
 
+def with_result(js: JetStream, record: MergeRecord, info: StreamInfo, began: float) -> MergeRecord:
+    """The record with the stream `info` that a run has produced. `began`: when it started, on the monotonic clock."""
+    now, created = time_ns(info.answered_at) or time.time_ns(), time_ns(info.created)
+    started = now - int((time.monotonic() - began) * 1e9) - (CLOCKS_NS if js.clustered or js.linked else 0)
+    return dataclasses.replace(record, at=max(now, created), created=created, started=started)
+
+
+def _of_restore(job: RestoreJob, info: StreamInfo) -> MergeRecord:
+    js, last = job.replaced.session.js, min(job.backup.up_to, info.last_seq)
+    record = MergeRecord(target(js, job), 0, time_ns(info.created), last, id_of(job.backup), plain=True)
+    return with_result(js, record, info, job.began)
+
+
 async def note_restore(job: RestoreJob) -> None:
-    """Record a restore where the stream will not show it.
+    """Record a complete restore where the stream will not show it.
 
     The messages of a protected backup can be gone again before the next backup, and an origin can have kept its
     creation time. If the record cannot be written, that backup stays protected, and new messages are a conflict.
-    A restore that leaves out old messages or subjects looks like a purge, so its record protects the backup.
     """
-    backup, js, selection = job.backup, job.replaced.session.js, job.options.selection
-    filtered = any((selection.since_seq, selection.since_ns, selection.subjects, selection.exclude))
-    partial = filtered and job.name == backup.stream and repository_of(job) is not None
+    backup = job.backup
     # A drill, which places no sources, restores into a sandbox.
-    if not (backup.manifest and (selection.everything or partial) and job.options.places_sources):
+    if not (backup.manifest and job.options.selection.everything and job.options.places_sources):
         return
     with contextlib.suppress(OSError, NatsError, StoreError):
-        needed = partial or (removes_messages(backup.config) and job.name == backup.stream and await is_protected(job))
-        if not (needed or (backup.format == "V2" and job.name in job.target.sourced)):
+        protected = removes_messages(backup.config) and job.name == backup.stream and await is_protected(job)
+        if not (protected or (backup.format == "V2" and job.name in job.target.sourced)):
             return
-        info = await js.stream_info(job.name)
-        if needed or info.created == backup.manifest.created:
-            at, created = time_ns(info.answered_at) or time.time_ns(), time_ns(info.created)
-            record = MergeRecord(
-                target(js, job),
-                at,
-                created,
-                min(backup.up_to, info.last_seq),
-                id_of(backup),
-                recreated=partial,
-                complete_until=0 if partial else at,
-                plain=True,
-            )
-            await in_thread(lambda _stop: _log(job, writes=True).add([record]))
+        info = await job.replaced.session.js.stream_info(job.name)
+        if protected or info.created == backup.manifest.created:
+            record = _of_restore(job, info)
+            await _add(job, [dataclasses.replace(record, complete_until=record.at)])
 
 
-def _log(job: RestoreJob, *, writes: bool = False) -> merge_log.MergeLog:
-    if (repository := repository_of(job)) is None:
-        return merge_log.of_backup(job.backup.path)
-    return merge_log.of_stream(repository.public_records if writes else repository.merge_logs, job.backup.stream)
+async def note_partial_restore(job: RestoreJob, info: StreamInfo) -> list[Note]:
+    """Protect the backup before the stream `info` opens. To the next backup, what was left out looks like a purge."""
+    if not (advice := _pin_advice(job)):
+        return []
+    try:
+        # A killed run can have created the stream, at any time since the backup.
+        await _add(job, [dataclasses.replace(_of_restore(job, info), recreated=True, started=job.backup.newest)])
+    except (OSError, NatsError, StoreError) as exc:
+        text = f"stream {job.name}: the partial restore is not recorded in the repository: {str(exc).rstrip('.')}."
+        return [Note("merge_not_logged", text + advice, stream=job.name)]
+    return []
+
+
+def _pin_advice(job: RestoreJob) -> str:
+    """The remedy for a missing record, if the options leave old messages or subjects of a backup set out."""
+    wanted = job.options.selection
+    partial = job.name == job.backup.stream and any(
+        (wanted.since_seq, wanted.since_ns, wanted.subjects, wanted.exclude)
+    )
+    name = os.path.basename(set_of(job.backup)) if partial else ""
+    return name and f" Pin backup set {name}, or retention can delete the only copy of the messages that were left out."
+
+
+def _log(job: RestoreJob) -> merge_log.MergeLog:
+    repository = repository_of(job)
+    return repository.merge_logs.of(job.backup.stream) if repository else merge_log.of_backup(job.backup.path)
+
+
+async def _add(job: RestoreJob, records: Merges) -> None:
+    repository = repository_of(job)
+    # Another run can have extended the log since it was loaded.
+    log = _log(job)._replace(records=repository.public_records) if repository else _log(job)
+    await in_thread(lambda _stop: log.add(records))
 
 
 async def publish(job: RestoreJob) -> list[Note]:
     """Copy the records of the safety backups to the repository. Returns a warning if it is read-only."""
     try:
-        own = [one for one in _in_safety_backups(job) if one.backup == id_of(job.backup)]
-        await in_thread(lambda _stop: _log(job, writes=True).add(own))
+        await _add(job, [one for one in _in_safety_backups(job) if one.backup == id_of(job.backup)])
     except (OSError, NatsError, StoreError) as exc:
         directory = job.replaced.directory
         text = (
             f"stream {job.name}: the merge is recorded only in {directory.address(directory.directory)}, not in the "
             f"repository: {str(exc).rstrip('.')}. Use the same safety_path for later merges of this backup, or run "
-            "again with write access to the repository."
+            f"again with write access to the repository.{_pin_advice(job)}"
         )
         return [Note("merge_not_logged", text, stream=job.name)]
     return []

@@ -175,7 +175,7 @@ class Recovery:
         session, manifest, path = self._session, self._known[name], os.path.join(self._directory(name), name)
         repository = self._record.repository
         plain = self._directory(name) == repository.path
-        log = merge_log.of_backup(path) if plain else merge_log.of_stream(repository.merge_logs, name)
+        log = merge_log.of_backup(path) if plain else repository.merge_logs.of(name)
         if await merged_since(session, manifest, info, log):
             self._merged.add(name)
             return recreated.INTACT
