@@ -105,13 +105,16 @@ def test_a_partial_restore_releases_no_set(steps, config, make_server, tmp_path)
     assert not loss.backup()
 
 
-def test_new_messages_do_not_count_for_lost_ones(make_server, tmp_path):
+@pytest.mark.parametrize("steps", ["new_host backup", "new_host", "", "diskless_host", "recreate"])
+def test_new_messages_do_not_count_for_lost_ones(steps, make_server, tmp_path):
     loss = Loss(make_server(), tmp_path, {})
-    loss.new_host()
-    assert loss.backup()
+    for step in steps.split():
+        getattr(loss, step)()
     loss.merge(until="50")
     rounds.publish(loss.server, "ORDERS.x", *[b"new"] * 60)
     assert loss.backup()
+    loss.merge()
+    assert not loss.backup()
 
 
 @pytest.mark.parametrize("name", [{"domain": "staging"}, {}], ids=["other name", "same name"])

@@ -117,15 +117,20 @@ async def note_restore(job: RestoreJob) -> None:
 
 
 async def note_partial_restore(job: RestoreJob, info: StreamInfo) -> list[Note]:
-    """Protect the backup before the stream `info` opens. To the next backup, what was left out looks like a purge."""
-    if not (advice := _pin_advice(job)):
+    """Protect the backup before the stream `info` opens. Otherwise, what was left out can look like a purge.
+
+    A missing end is evident to the next backup, unless new messages have taken its sequences. So it needs no warning.
+    """
+    backup, advice = job.backup, _pin_advice(job)
+    cut = job.name == backup.stream and not job.options.selection.everything and info.last_seq < backup.up_to
+    if not (advice or (cut and set_of(backup))):
         return []
     try:
         # A killed run can have created the stream, at any time since the backup.
-        await _add(job, [dataclasses.replace(_of_restore(job, info), recreated=True, started=job.backup.newest)])
+        await _add(job, [dataclasses.replace(_of_restore(job, info), recreated=True, started=backup.newest)])
     except (OSError, NatsError, StoreError) as exc:
         text = f"stream {job.name}: the partial restore is not recorded in the repository: {str(exc).rstrip('.')}."
-        return [Note("merge_not_logged", text + advice, stream=job.name)]
+        return [Note("merge_not_logged", text + advice, stream=job.name)] if advice else []
     return []
 
 
