@@ -47,6 +47,8 @@ def words_for(variables: t.Mapping[str, t.Any]) -> list[str]:
     plain = {name: value for name, value in variables.items() if isinstance(value, str) and _PLAIN.fullmatch(value)}
     others = {name: value for name, value in variables.items() if name not in plain and value not in ("", None, [], {})}
     words = [word for name, value in plain.items() for word in ("-e", f"{name}={value}")]
+    if len(others) == 1 and min(others).endswith("_planned_sets"):
+        return ["-e", json.dumps(others), *words]  # people and programs look for the confirmation at the end
     return [*words, "-e", json.dumps(others)] if others else words
 
 
