@@ -98,7 +98,9 @@ def test_a_switchover_refuses_before_the_fence(server_version: str, tmp_path: Pa
         sites.origin.setup.options.extra["accounts"] = {"APP": {"jetstream": {"max_bytes_required": True}}}
         sites.origin.write_config()
         os.kill(sites.origin.pid, signal.SIGHUP)
-        wait_for(lambda: oracle.ask(sites.origin, "INFO")["limits"]["max_bytes_required"], 30, "the new limits")
+        # A reload drops clients that have not logged in yet.
+        wait_for(lambda: "Reloaded server configuration" in sites.origin.log(), 30, "the reload")
+        assert oracle.ask(sites.origin, "INFO")["limits"]["max_bytes_required"]
         for check in (True, False):
             result = run_module(
                 "jetstream_site_switch", kit.arguments(sites.standby, sites.origin, tmp_path), check=check
