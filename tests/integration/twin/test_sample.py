@@ -113,6 +113,10 @@ def test_a_promotion_keeps_the_source_sequence_of_the_last_message_that_a_filter
     require_equal_twins("filtered-source")
 
 
+def test_a_promotion_keeps_the_source_sequence_of_the_last_message_before_a_deleted_tail():
+    require_equal_twins("source-behind-deleted-tail")
+
+
 def require_equal_twins(name, **changes):
     path = Path(__file__).with_name("cases") / f"{name}.json"
     case = Case.load(path, **changes)

@@ -41,7 +41,6 @@ async def promote(twins, module, reached=None, synced=None):
     anew = old.keys() - moved.keys()
     for name in moved:
         _renumber(twins, name, old[name])
-    await second.look()
     for name, entry in moved.items():
         _judge_lost(name, entry, old[name], last[name], dead=bool(reached))
         if synced:
@@ -149,12 +148,6 @@ def _renumber(twins, name, old):
     if last >= old.last_seq:
         return
     twins.numbering[name].cut(last, old.last_seq)
-    # Only the last remaining copy can hold the position of a source whose later copies were in that tail.
-    positions = {one.source for seq, one in second.history[name].items() if seq > last and one.source[0]}
-    for now in {one.source[0]: one for one in second.pictures[name].messages.values()}.values():
-        if now.source in positions and now.seq in old.messages:
-            second.system.read_as(now, old.messages[now.seq])
-            second.system.other.read_as(now, old.messages[now.seq])
     second.history[name] = {seq: one for seq, one in second.history[name].items() if seq <= last}
     for memory in (one for (stream, _consumer), one in second.memories.items() if stream == name):
         memory.start = min(memory.start, last)

@@ -82,7 +82,9 @@ async def promote(
     starts = await needs_starts(js, info, sourcing, copies)
     substitutes = interest and any(restorable(one.config, js.line) for one in (await js.consumers(info.name)).items)
     # A mirror never gets a deleted tail, and the last copies of a source can have been there.
-    end = origin.last_seq if misleading or starts else 0
+    # Without it, a placeholder has no room, and the restore would put the position into the header of an earlier copy.
+    behind = js.line.source_identity and any(one.sequence < sourcing.positions[key] for key, one in copies.items())
+    end = origin.last_seq if misleading or starts or behind else 0
     until = end if hidden or ahead or starts or end > info.last_seq else None
 
     async def by_restore() -> list[Note]:
