@@ -227,12 +227,26 @@ async def apply(twins, complete, consent):
 
 
 def _publisher(twins, old, new):
-    """For a stream that is recreated, or else unchanged. In others, new messages would outdate the planned losses."""
-    same = {"persist_mode": None}
-    shapes = [{name: (one.config | same, one.consumers) for name, one in side.items()} for side in (old, new)]
-    edited = {name for name in old if shapes[0][name] != shapes[1].get(name)}
-    names = [name for name in old.keys() & new.keys() if not twins.with_copies([name]) & edited]
-    return twins.publisher(name for name in names if old[name].config != new[name].config) or twins.publisher(names)
+    """For a stream whose configuration changes, or else its consumers, or else nothing."""
+    changed = {name for name in old if old[name] != new.get(name)}
+    edits = [one for one in twins.case.losses if one["stream"] in changed]
+    unfit = {one["stream"] for one in edits if not _ignores_new_messages(one, old[one["stream"]])}
+    names = [name for name in old if not twins.with_copies([name]) & unfit]
+    return (
+        twins.publisher(name for name in names if old[name].config != new[name].config)
+        or twins.publisher(changed.intersection(names))
+        or twins.publisher(names)
+    )
+
+
+def _ignores_new_messages(edit, wish):
+    """Whether an edit has the same effect, and the same planned losses, before and after a publish."""
+    return (
+        edit["do"] in ("renew", "replicate")
+        or (edit["do"] in ("tune", "drop") and wish.retention == "limits")
+        or edit.get("policy") == "all"
+        or not {"description", "max_waiting", "max_ack_pending"}.isdisjoint(edit.get("fields", ()))
+    )
 
 
 class _Run:
@@ -335,7 +349,7 @@ class _Judge:
         for name in old.keys() & new.keys():
             if old[name].config["num_replicas"] < new[name].config["num_replicas"] and not self._lost[name]:
                 held = await self._app.system.held_by_replicas(name)
-                if held != [len(self._before[name].messages)] * 3:
+                if held != [len(self._twins.first.pictures[name].messages)] * 3:
                     raise Fault("replicas_behind", f"the servers have {held} messages of {name}")
 
     def deletions(self, new):
