@@ -79,6 +79,9 @@ PLANTED = {
     "loses_message": _after_verification(
         "with contextlib.suppress(NatsError):\n    await js.delete_message(name, info.state.first_seq)"
     ),
+    "loses_new_message": _after_verification(
+        "if info.last_seq > backup.up_to:\n    await js.delete_message(name, info.last_seq)"
+    ),
     "loses_consumer": _after_verification(_each_consumer("await js.delete_consumer(name, one.name)")),
     "labels_stream": _after_verification(f"await js.update_stream({{**info.config, {_LABEL}}})"),
     "labels_consumer": _after_verification(

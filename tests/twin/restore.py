@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from .case import Fault
 from .excuses import warnings_of
@@ -33,24 +33,29 @@ async def _run(twins, moment, options, earlier):
     """Returns a verdict for each stream. Those that `options` do not select keep their `earlier` one."""
     second = twins.second
     live = await second.look()
-    result = await twins.module("jetstream_account_restore", options)
+    publisher = _publisher(twins, moment, options)
+    result = await twins.module("jetstream_account_restore", options, publisher=publisher)
     second.restored_at = time.monotonic()
     entries = _entries(result, moment, options.get("streams", moment.pictures))
     second.system.forget()
     history = {name: dict(second.history[name]) for name in moment.pictures}
-    await second.look()
+    live = twins.traffic.with_early_writes(live, await second.look())
     second.apart.clear()
     second.set_apart({name for name, entry in entries.items() if _fate(entry) == LEFT}, moment.pictures)
     await second.connect_copies()
     await second.wait_for_timers(rest=False)
     await twins.admit_recovery(RESTORE, result, Scene(twins, moment, live, options))
 
-    verdicts = dict(earlier)
+    verdicts, pictures = dict(earlier), twins.traffic.without_late_writes(second.pictures)
     for name, entry in entries.items():
-        now, restored = second.pictures.get(name), name in earlier and _fate(earlier[name].entry) == RESTORED
+        now, restored = pictures.get(name), name in earlier and _fate(earlier[name].entry) == RESTORED
         verdicts[name] = Verdict(
             name, twins, entry, options["on_conflict"], moment, live, now, history[name], result, restored
         )
+    if publisher:
+        busy = verdicts[publisher.stream]
+        busy.published = publisher.require_stored(second.pictures.get(busy.name), replaced=True)
+        twins.outcomes.append(f"busy stream {busy.entry['status']}")
     flowed = _flowed(verdicts, history)
     for name in entries:
         if not verdicts[name].judge(copies=name in flowed) or name in flowed:
@@ -60,6 +65,16 @@ async def _run(twins, moment, options, earlier):
     second.set_apart(stranded(twins), moment.pictures)
     await _again(twins, options, verdicts, flowed)
     return verdicts
+
+
+def _publisher(twins, moment, options):
+    saved = [one.pictures for one in (moment.earlier, moment, moment.later) if one]
+    publisher = twins.recovery_publisher(options.get("streams", moment.saved), *saved)
+    live = publisher and twins.second.pictures.get(publisher.stream)
+    if live and not live.last_seq and options["on_conflict"] == "replace_empty":
+        # An earlier message would always make it a plain conflict.
+        publisher.starts_at = ("STREAM.UPDATE", "STREAM.DELETE")[twins.case.traffic % 2]
+    return publisher
 
 
 def stranded(twins):
@@ -114,7 +129,7 @@ def _flowed(verdicts, history):
 class Verdict:
     """One stream: what the result says of it, and what the second twin had before and has `now`.
 
-    `restored`: by an earlier run.
+    `restored`: by an earlier run. `published`: the steps of the application during the run, whose messages it has.
     """
 
     name: str
@@ -127,6 +142,7 @@ class Verdict:
     history: dict
     result: dict
     restored: bool
+    published: list = field(default_factory=list)
 
     @property
     def wanted(self):
@@ -364,8 +380,15 @@ async def _again(twins, options, verdicts, flowed):
     """A second run changes nothing, and what was red stays red.
 
     Only a copy that has filled itself since the first run began may equal its backup now. That is judged again.
+    A replacement leaves out the stream with new messages, which it would rightly replace again.
     """
     second, before = twins.second, twins.second.pictures
+    names = options.get("streams", verdicts)
+    if options["on_conflict"] == "replace" and any(verdicts[name].published for name in names):
+        names = [name for name in names if name in verdicts[name].moment.saved and not verdicts[name].published]
+        if not names:
+            return
+        options = {**options, "streams": names}
     result = await twins.module("jetstream_account_restore", options)
     second.system.forget()
     after, finished = await second.look(), False
@@ -382,7 +405,7 @@ async def _again(twins, options, verdicts, flowed):
             continue
         elif entry["status"] != (first["status"] if _fate(first) == LEFT else "unchanged"):
             raise Fault("second_run", f"{name} was {first['status']}, and is {entry['status']}: {entry.get('reason')}")
-    named = sum("stream" in verdicts[name].entry for name in options.get("streams", verdicts))
+    named = sum("stream" in verdicts[name].entry for name in names)
     if bool(result.get("changed")) != finished or len(result.get("streams", ())) < named:
         raise Fault("second_run", result["msg"])
     for name, now in after.items():
@@ -410,6 +433,8 @@ async def _catch_up(twins, verdicts):
     for step in twins.played_alone:
         if verdicts[step["stream"]].continues:
             await first.do(step)
+    for step in (step for verdict in verdicts.values() for step in verdict.published):
+        await first.do(step)
     await first.wait_for_timers()
     for name, verdict in verdicts.items():
         if _ancestors(name, verdict.moment.pictures) & twins.loose:

@@ -209,18 +209,31 @@ class Twins:
         pictures = self.first.pictures
         names = [name for name in sorted(names) if name in pictures.keys() - self.loose and keys_for(pictures[name])]
         names = [name for name in names if all(_keeps_all(pictures, name, one) for one in self.with_copies([name]))]
+        return self.publisher_among(names, self.second.pictures, pictures, system)
+
+    def recovery_publisher(self, names, new, *others):
+        """For one of these streams, which a restore or merge configures as in `new`. One with a loss comes first.
+
+        It must keep the messages on both twins, and also as it is in the `others`.
+        """
+        states = (self.first.pictures, self.second.pictures, *others)
+        names = [name for name in self.uncopied(sorted(names)) if _always_keeps(name, new[name], states)]
+        hit = [name for name in names if any(one["stream"] == name for one in self.case.losses)]
+        return self.publisher_among(hit or names, self.second.pictures, new)
+
+    def publisher_among(self, names, old, new, system=None):
+        """None without names or traffic. `old` and `new`: the streams before and after the run."""
         if not (names and self.case.traffic):
             return None
         self._busy_runs += 1
         seed = f"{self.case.traffic}-{self._busy_runs}"
         name = random.Random(f"stream {seed}").choice(names)
-        old = self.second.pictures.get(name, pictures[name])
-        return Publisher(system or self.second.system, old, pictures[name], seed, self.log)
+        return Publisher(system or self.second.system, old.get(name, new[name]), new[name], seed, self.log)
 
     async def run_observed(self, name, options, publisher, origin=None):
         """Run a module while `publisher` works, and note what it deletes. For a site module, that is on `origin`."""
         before = self.second.pictures
-        self.traffic = traffic = Traffic(set(before), publisher)
+        self.traffic = traffic = Traffic(set(before), self.second.system.hidden, publisher)
         with contextlib.ExitStack() as stack:
             options = stack.enter_context(traffic.gated(options, None if origin else self.second.system))
             if origin and origin.client:
@@ -232,22 +245,13 @@ class Twins:
         return result
 
     async def catch_up(self, publisher, *, replaced=False):
-        """The first twin gets the messages that the second has acknowledged. The second must still have them.
-
-        If the stream was `replaced`, those before its deletion belong in the safety backup instead.
-        """
+        """The first twin gets the messages that the second has acknowledged. The second must still have them."""
         if not publisher:
             return
-        name, second = publisher.stream, self.second
+        second, before = self.second, self.first.pictures
         second.system.forget()
-        stored = {one.data for one in (await second.look())[name].messages.values()}
-        before = self.first.pictures
-        writes = [one for one in publisher.writes if not (replaced and one.to_deleted)]
-        for one in (one for one in writes if one.acknowledged or one.text.encode() in stored):
-            await self.first.do({"do": "publish", "stream": name, "key": one.key, "text": one.text})
-        kept = {one.data for one in self.first.pictures[name].messages.values()}
-        if lost := [one.text for one in writes if one.text.encode() in kept - stored]:
-            raise Fault("acknowledged_lost", f"{name} lacks {len(lost)} of {len(writes)} new messages: {lost}")
+        for step in publisher.require_stored((await second.look()).get(publisher.stream), replaced=replaced):
+            await self.first.do(step)
         await second.rest(before)
 
     async def busy_backup(self, mode):
@@ -460,6 +464,12 @@ def _keeps_all(pictures, origin, name):
     """Whether a stream ends up the same, however fast it copies."""
     copy = pictures.get(name)
     return name == origin or not copy or not (copy.queue or pictures[origin].queue or copy.config["max_age"] == SECOND)
+
+
+def _always_keeps(name, new, states):
+    """A rollup that a source delivers during the run would remove new messages."""
+    keys, rolls_up = set(keys_for(new)), origins(new.config) and new.config["allow_rollup_hdrs"]
+    return keys and not rolls_up and all(keys <= set(keys_for(one[name])) for one in states if name in one)
 
 
 async def _renew(app, configs):

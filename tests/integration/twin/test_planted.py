@@ -71,10 +71,22 @@ CASES = {
     "mirror": MIRROR,
     "unread mirror": replace(MIRROR, early=[one for one in MIRROR.early if one["do"] != "work"]),
 }
+EMPTY = case("backups", FULL | {"on_conflict": "replace_empty"}, GONE | {"do": "created_again"})
+CASES |= {
+    "busy restore": replace(CASES["backups"], traffic=8),
+    "busy conflict": replace(case("backups", FULL | {"on_conflict": "replace"}, GONE | {"do": "purged"}), traffic=8),
+    "busy before the fence": replace(EMPTY, traffic=8),
+    "busy after the fence": replace(EMPTY, traffic=9),
+    "busy undo": replace(CASES["undo"], traffic=8),
+}
 CAUGHT = [
     ("replaces_without_safety_backup", "replacement", "safety_backup_missing: S1"),
     ("fence_can_be_lifted", "replacement", r"safety_backup_differs: S1: message \d+: nothing"),
     ("fence_can_be_lifted", "recreation", "acknowledged_lost: S1 lacks 1 of"),
+    ("fence_can_be_lifted", "busy conflict", r"safety_backup_differs: S1: message \d+: nothing"),
+    ("fence_can_be_lifted", "busy undo", "acknowledged_lost: S1 lacks 1 of"),
+    ("loses_new_message", "busy restore", "acknowledged_lost: S1 lacks 1 of"),
+    ("loses_new_message", "busy undo", "acknowledged_lost: S1 lacks 1 of"),
     ("partial_merge_releases_set", "new host", "backup_lost: S1"),
     ("backup_keeps_site_fence", "failback", "safety_backup_differs: S1: .*FENCED"),
     ("copy_drops_merge_log", "copied queue", "second_run: .*3 messages"),

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -25,6 +26,14 @@ def test_the_twins_stay_equal(seed, servers):
     twins, error = play(case, collections_path())
     replay = f"make twin TWIN_ARGS='--seed {seed} --family backups {'--cluster' if servers > 1 else '--single'}'"
     assert error is None, f"{report(case, twins, error)}\nShrink it: {replay}"
+
+
+@pytest.mark.parametrize("seed", SINGLE[:10])
+def test_the_twins_stay_equal_with_an_idle_application(seed):
+    """A new message makes a stream differ from its backup, which can hide these faults."""
+    case = replace(draw(seed, servers=1, family="backups"), traffic=0)
+    twins, error = play(case, collections_path())
+    assert error is None, report(case, twins, error)
 
 
 # In release 1.2.0, a recreation loses acknowledged messages (1, 16, 23), and a prune the last backup (11, 69, 163).

@@ -60,8 +60,9 @@ async def restore_keys(twins, name, earlier, options):
     before, live = second.pictures, second.pictures[name]
     plan = await twins.run(_MODULE, options, check=True)
     await _require_untouched(second, name, live, "check_mode")
-    # A prune deletes new keys, as it is asked to.
-    busy = "changes" in plan and not plan.get("failed") and not options["prune"]
+    # A prune deletes the new keys that it selects, as it is asked to.
+    prunes = options["prune"] and {"*", ">"} & set(options["keys"])
+    busy = "changes" in plan and not plan.get("failed") and not prunes
     publisher = twins.publisher(twins.uncopied([name])) if busy else None
     result = await twins.run_observed(_MODULE, options, publisher)
     await twins.catch_up(publisher)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import time
 from dataclasses import dataclass, replace
 
-from ..case import Fault
+from ..case import Fault, line_of
 from ..picture import Picture, as_stored, matches, message_differences, origins
 from ..reasons import MERGE, Scene
 from ..restore import pushed_out, stranded
@@ -32,8 +32,12 @@ async def merge_account(twins, backup, options):
     plan = _entries(await twins.module(_MODULE, options, check=True))
     await _require_untouched(second, live, unsettled, "check_mode")
     options["allow_data_loss"] = any(one.get("error") == "would_lose_messages" for one in plan.values())
-    live = second.pictures
-    result = await twins.module(_MODULE, options)
+    idle = second.pictures
+    publisher = _publisher(twins, options.get("streams", backup.saved), idle)
+    result = await twins.module(_MODULE, options, publisher=publisher)
+    second.system.forget()
+    for step in publisher.require_stored(await second.system.picture(publisher.stream)) if publisher else ():
+        await twins.first.do(step)
     if result.get("error") == "nothing_selected" and not any(_selected(options, backup)):
         await _go_on_unmerged(twins)
         return
@@ -43,14 +47,15 @@ async def merge_account(twins, backup, options):
         raise Fault("merge_red", result["msg"])
     if bool(result.get("failed")) != any(one["status"] == "failed" for one in entries.values()):
         raise Fault("merge_untrue", result["msg"])
-    second.system.forget()
     seen = {name: second.history.pop(name) for name in list(second.history)}
-    await second.look()
+    live = twins.traffic.with_early_writes(idle, await second.look())
     await twins.admit_recovery(MERGE, result, Scene(twins, backup, live, options))
     merges = {}
     for name, picture in backup.pictures.items():
         entry = entries.get(name, {"status": "skipped"})
         twins.log.append(f"    {name}: {entry.get('merge')}")
+        early = len(live[name].messages) - len(idle[name].messages)
+        seen[name] |= live[name].messages
         # A mirror that began again can take the returned end of its origin before its own turn.
         origin = picture.config.get("mirror", {}).get("name") if name in twins.reborn else None
         ends = entries.get(origin, {}).get("merge", {}).get("sequences") or [[0, 0]]
@@ -58,14 +63,25 @@ async def merge_account(twins, backup, options):
         if twins.excuses.granted("copied_twice", name) or _counts_again(live[name], seen[name], entries):
             moves = True
             twins.parted.add(name)
-        one = merges[name] = Merge(name, twins, entry, options, picture, live[name], seen[name], moves)
+        one = merges[name] = Merge(name, twins, entry, options, picture, live[name], seen[name], moves, early)
         twins.outcomes.append(f"merge: {entry.get('error') or entry['status']}")
         twins.outcomes += [f"history: {one.said['history']}"] if entry["status"] == "merged" else []
+    twins.outcomes += [f"busy stream {entries[publisher.stream]['status']}"] if publisher else []
     behind = await _reconnect(twins, merges)
     for name, one in merges.items():
         one.judge(plan.get(name, {}))
     await _again(twins, options, merges)
     await _finish(twins, merges, behind)
+
+
+def _publisher(twins, names, live):
+    """Not for a sourcing stream that is behind: each twin would interleave copies and new messages differently."""
+    behind = {name for name in twins.with_copies(twins.reborn) if origins(live[name].config)}
+    publisher = twins.recovery_publisher(set(names) - behind, live)
+    if publisher and line_of(twins.case.version) >= (2, 15):
+        # See known_issues/test_redeclared_sourcing_stream.py.
+        publisher.redeclares = not origins(live[publisher.stream].config)
+    return publisher
 
 
 def _entries(result):
@@ -165,6 +181,7 @@ class Merge:
     """One stream: in the `backup`, `live` before the merge, and `now`.
 
     `seen`: all that the live stream has ever had. `unsettled`: it is a copy that moves by itself.
+    `early`: how many of the `live` messages came during the run. `late`: those after the merge, which `now` leaves out.
     """
 
     name: str
@@ -175,15 +192,18 @@ class Merge:
     live: Picture
     seen: dict
     unsettled: bool
+    early: int
 
     def __post_init__(self):
-        self.now = self.twins.second.pictures.get(self.name)
+        pictures = self.twins.second.pictures
+        self.now = self.twins.traffic.without_late_writes(pictures).get(self.name)
         self.said = self.entry.get("merge") or {}
         self.reborn = self.name in self.twins.reborn
         self.left = self.entry["status"] in ("failed", "skipped")
         self.offset = self.said.get("renumbered", {}).get("offset", 0)
         if not self.now:
             raise self.fault("merge_lost", "it does not exist")
+        self.late = {seq: one for seq, one in pictures[self.name].messages.items() if seq not in self.now.messages}
         self.kept = {self.moved(seq): replace(one, seq=self.moved(seq)) for seq, one in self.live.messages.items()}
         copying = self.unsettled and self.entry["status"] == "unchanged"
         self.returned = {
@@ -202,7 +222,7 @@ class Merge:
     def excuses(self):
         """Whether the result gives a reason why it is not as if nothing had happened."""
         part = "subjects" in self.options or "exclude_subjects" in self.options
-        elsewhere = self.reborn and self.now.last_seq != self.twins.first.pictures[self.name].last_seq
+        elsewhere = self.reborn and self.now.last_seq + len(self.late) != self.twins.first.pictures[self.name].last_seq
         elsewhere = elsewhere and (
             self.entry["status"] != "merged" or self.offset != self.backup.last_seq or "first_seq" in self.live.config
         )
@@ -289,14 +309,22 @@ class Merge:
         if (refused and not needs) or (needs and self.entry["status"] == "merged" and not refused):
             raise self.fault("merge_consent", f"without consent it is {plan.get('status')}: {plan.get('reason')}")
         planned = plan.get("merge")
-        if not refused and (not planned or any(planned.get(key) != self.said.get(key) for key in _PLANNED)):
+        said = self._said_without_traffic(planned) if planned and self.early else self.said
+        if not refused and (not planned or any(planned.get(key) != said.get(key) for key in _PLANNED)):
             raise self.fault("check_mode", f"the plan was {planned or plan}")
+
+    def _said_without_traffic(self, planned):
+        """New messages are kept too. In a stream that began again, they also show that, and are renumbered."""
+        outdated = {key: planned.get(key) for key in ("history", "renumbered") if self.reborn}
+        return {**self.said, **outdated, "kept": len(self.kept) - self.early}
 
     def _judge_numbers(self):
         said, named = self.said, self.entry.get("warning_kinds", ())
         listed = [seq for first, last in said["sequences"] for seq in range(first, last + 1)]
         found = (sorted(self.returned), len(self.returned), len(self.kept))
-        if (listed, said["returned"], said["kept"]) != found and not self.unsettled:
+        # Only a stream that is rewritten gets a fence. Any other was counted at some time of the run.
+        uncounted = range(1 if self.entry["status"] == "merged" else self.early + 1)
+        if not (self.unsettled or any((listed, said["returned"], said["kept"] + more) == found for more in uncounted)):
             raise self.fault("merge_untrue", f"{found[0]} have returned to {found[2]} live messages")
         if said["history"] != "same" and not self.reborn:
             raise self.fault("merge_untrue", "it is the same stream")

@@ -82,11 +82,21 @@ class Pipeline:
             self._stopping = True
             await work
 
-    async def restore(self, twins):
+    async def restore(self, twins, first):
+        """The workers are stopped. The application publishes to the last stream, which none of them reads."""
+        end = self.names[-1]
+        declared = {end: await first._system.picture(end)}
+        if publisher := twins.publisher_among([end], declared, declared):
+            publisher.keys = ["job"]
         options = {"path": twins.host.source, "set": "latest", "on_conflict": "replace", "safety_backup": False}
-        result = await twins.module("jetstream_account_restore", {**options, "streams": self.names})
+        result = await twins.module(
+            "jetstream_account_restore", {**options, "streams": self.names}, publisher=publisher
+        )
         if result.get("failed"):
             raise Fault("restore_red", result["msg"])
+        self._system.forget()
+        if publisher:
+            publisher.require_stored(await self._system.picture(end), replaced=True)
 
     async def _finish(self, jobs):
         """Feed the jobs up to this one, and work until nothing is open. Returns those that have reached the end."""
@@ -118,7 +128,7 @@ class Pipeline:
                 )
 
     async def _jobs(self, name):
-        return [int(one.data) for one in (await self._system.picture(name)).messages.values()]
+        return [int(one.data) for one in (await self._system.picture(name)).messages.values() if one.data.isdigit()]
 
     async def judge(self, twins, first, backup, certain):
         """`certain`: the last job from before the backup. The jobs that the restored line never took are fed again."""

@@ -73,5 +73,5 @@ async def pipeline(twins, line, mode, deleted):
         await second.delete()
     await twins.suffer()
     await restore(twins, backup, "replace", set="latest", exclude=second.names)
-    await second.restore(twins)
+    await second.restore(twins, first)
     await second.judge(twins, first, backup.result, certain)

@@ -109,6 +109,8 @@ class Work:
                 may = _unfinished(memory, seq)
             needed |= {seq} if due else set()
             free |= {seq} if due or may else set()
+        start = info["config"].get("opt_start_seq", 0)
+        needed |= {seq for seq, message in merge.late.items() if _reads(info, message) and seq >= start}
         return needed, free | (set(merge.now.messages) - set(merge.kept) - set(merge.returned))
 
     def _renumbered(self, consumer):
