@@ -8,7 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from .case import Fault
-from .picture import Picture, as_stored, differences
+from .excuses import Warned, warnings_of
+from .picture import Picture, as_stored, differences, filters_of, matches
 from .system import System
 
 if TYPE_CHECKING:
@@ -20,7 +21,7 @@ _FENCED_UNTIL = "7970"
 
 class Inspector:
     def __init__(self, twins: Twins) -> None:
-        self._twins, self._safety_backups = twins, []
+        self._twins, self._safety_backups, self._last_warnings = twins, [], []
         # The merge log tells a rehearsal from a recovery by the name of the server.
         self.system = System("inspecting", twins.case.version, 1, "rehearsal")
 
@@ -29,6 +30,7 @@ class Inspector:
         if not self.system.endpoint:
             await self.system.start()
         result = await self._twins.run(module, {**options, **_ONE_SERVER, **self.system.endpoint.connection()})
+        self._last_warnings = warnings_of(result)
         self.system.forget()
         picture = await self.system.picture(stream)
         if result.get("failed") or not picture:
@@ -58,7 +60,8 @@ class Inspector:
             path, before, last = self._safety_backups.pop(0)
             name, kind = last.config["name"], "safety_backup_differs"
             found = await self.restored(kind, name, "jetstream_stream_restore", path=path)
-            require_messages(kind, _needed(before, last), found)
+            done = _finished_jobs(last, found, self._last_warnings)
+            require_messages(kind, {seq: one for seq, one in _needed(before, last).items() if seq not in done}, found)
             wanted = {"subjects": before.config.get("subjects"), "consumers": sorted(last.consumers)}
             if lines := differences("its", wanted, _unfenced(found)):
                 raise Fault(kind, f"{name}: {'; '.join(lines)}")
@@ -78,6 +81,23 @@ def _needed(before: Picture, last: Picture) -> dict:
         seq: one
         for seq, one in last.messages.items()
         if not last.brief(one) and (seq <= before.last_seq or not (one.source[0] or "mirror" in last.config))
+    }
+
+
+def _finished_jobs(last: Picture, found: Picture, warnings: list[Warned]) -> set[int]:
+    """A queue keeps finished jobs for a disconnected mirror. They go if a restore leaves out that mirror's consumer.
+
+    The bound is what all readers had received, if each has as many unacknowledged messages as before.
+    """
+    named = any((one.code, one.cause) == ("consumer_missing", "owner_missing") for one in warnings)
+    pending = [{name: info["num_ack_pending"] for name, info in one.consumers.items()} for one in (last, found)]
+    if not (named and last.queue) or pending[0] != pending[1]:
+        return set()
+    readers = [(filters_of(one["config"]), one["delivered"]["stream_seq"]) for one in last.consumers.values()]
+    return {
+        seq
+        for seq in last.messages.keys() - found.messages.keys()
+        if seq <= min((end for filters, end in readers if matches(filters, last.messages[seq].subject)), default=0)
     }
 
 
