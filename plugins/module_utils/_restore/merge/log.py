@@ -122,8 +122,9 @@ async def note_partial_restore(job: RestoreJob, info: StreamInfo) -> list[Note]:
     A missing end is evident to the next backup, unless new messages have taken its sequences. So it needs no warning.
     """
     backup, advice = job.backup, _pin_advice(job)
-    cut = job.name == backup.stream and not job.options.selection.everything and info.last_seq < backup.up_to
-    if not (advice or (cut and set_of(backup))):
+    # A plain point-in-time restore discards the later messages on purpose.
+    until = job.options.selection.until_seq or (job.options.on_conflict == "merge" and job.options.selection.until_ns)
+    if not (advice or (until and info.last_seq < backup.up_to and job.name == backup.stream and set_of(backup))):
         return []
     try:
         # A killed run can have created the stream, at any time since the backup.
