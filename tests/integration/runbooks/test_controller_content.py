@@ -288,7 +288,9 @@ def test_an_upgrade_replaces_the_content_of_a_release(admin: Admin, release: str
     admin.apply(play={"roles": [str(role)]}, inputs=INPUTS)
     admin.api.playbooks = playbooks
     admin.edit("inventories", NAME, variables="backup_consistent: true  # mine")
-    assert re.search(r"system\.token .*credential type", admin.unchanged(inputs={"system": {"token": SECRET}}, code=2))
+    if release in ("0.1.0", "1.0.0", "1.1.0"):  # later credential types have the field
+        refused = admin.unchanged(inputs={"system": {"token": SECRET}}, code=2)
+        assert re.search(r"system\.token .*credential type", refused)
     admin.apply("--tags", "credential_types")
     # This user cannot change the global execution environment of the release.
     admin.user = admin.add_user("owner", "admin", admin.one("organizations", "Default"))
