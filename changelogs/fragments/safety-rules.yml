@@ -8,3 +8,4 @@ bugfixes:
   - node_loss and quorum_loss restart an empty 2.10 server that does not receive the meta log.
   - On an untested ansible-core, repairs prove a server's host and user before they change it.
   - A confirmed node_loss or quorum_loss no longer stops with a parser error on ansible-core 2.16.
+  - Promotions on 2.15 keep the source sequence of the last message before a deleted tail.

@@ -1,0 +1,37 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Defects that only the twin test reproduces. Replay one with `make twin TWIN_ARGS='--case <file>'`."""
+
+from pathlib import Path
+
+import pytest
+
+from servers.ansible import collections_path
+from twin.case import Case, Fault
+from twin.families import play
+
+
+def replay(name, symptom):
+    _twins, error = play(Case.load(Path(__file__).with_name("cases") / f"{name}.json"), collections_path())
+    if error:
+        assert symptom in str(error)
+        raise error
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=Fault,
+    reason="After a rollback of its origin, the safety backup of a sourcing stream has the earlier source position.",
+)
+def test_the_safety_backup_of_a_sourcing_stream():
+    replay("rolled-back-origin", "Nats-Stream-Source")
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=Fault,
+    reason="The merge of a recreated sourcing stream can warn of an `unseen_follower` that does not exist.",
+)
+def test_the_merge_of_a_recreated_sourcing_stream():
+    replay("recreated-sourcing-stream", "unseen_follower")
