@@ -26,9 +26,9 @@ OPERATIONS = ("recreate", "recreate empty", "absent", "absent empty", "prune", "
 NO_SPARE_STREAM = {"APP": {"jetstream": {"max_streams": 1}}}
 
 
-def prepare(endpoint: Any, operation: str, path: Path, config: dict[str, Any] = CONFIG) -> tuple[str, dict[str, Any]]:
+def prepare(endpoint: Any, operation: str, path: Path, config: Any = None) -> tuple[str, dict[str, Any]]:
     """Create stream A. Returns the module and the options of an operation that deletes it."""
-    oracle.ask(endpoint, "STREAM.CREATE.A", config)
+    oracle.ask(endpoint, "STREAM.CREATE.A", config or CONFIG)
     kept = str(path / "kept")
     if not operation.endswith("empty"):
         rounds.publish(endpoint, "A.x", b"1", b"2", b"3")
