@@ -227,3 +227,16 @@ def test_a_purge_after_a_complete_restore_is_no_loss(make_server, tmp_path):
     loss.merge()
     oracle.ask(loss.server, "STREAM.PURGE.ORDERS", {"keep": 10})
     assert not loss.backup()
+
+
+def test_a_filtered_restore_of_an_empty_stream_is_no_loss(make_server, tmp_path):
+    server, path = make_server(), tmp_path / "repository" / "APP"
+    rounds.create_stream(server, "EMPTY")
+    rounds.create_stream(server, "ORDERS")
+    rounds.publish(server, "ORDERS.x", b"1")
+    rounds.backup_account(server, path, sets=True)
+    rounds.delete_all(server)
+    options = {"set": "latest", "on_conflict": "merge", "safety_path": str(tmp_path / "safe")}
+    assert rounds.restore_account(server, path, **options, exclude_subjects=["*.unused"])["changed"]
+    assert not rounds.restore_account(server, path, **options)["changed"]
+    assert rounds.backup_account(server, path, sets=True)["vanished"] == []
