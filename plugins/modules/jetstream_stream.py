@@ -47,6 +47,17 @@ options:
   num_replicas:
     description: Number of replicas, from 1 to 5.
     type: int
+  placement:
+    description: Placement constraints for the stream's replicas. An empty value removes them.
+    type: dict
+    suboptions:
+      cluster:
+        description: Name of the cluster.
+        type: str
+      tags:
+        description: Tags that each server must have.
+        type: list
+        elements: str
   max_msgs:
     description: Maximum number of messages, or V(-1) for no limit.
     type: int
@@ -224,7 +235,6 @@ extends_documentation_fragment:
   - natsops.jetstream.connection
   - natsops.jetstream.attributes.full
   - natsops.jetstream.attributes.actiongroup
-  - natsops.jetstream.placement
 attributes:
   check_mode:
     details:
