@@ -131,7 +131,7 @@ async def note_partial_restore(job: RestoreJob, info: StreamInfo) -> list[Note]:
         await _add(job, [dataclasses.replace(_of_restore(job, info), recreated=True, started=backup.newest)])
     except (OSError, NatsError, StoreError) as exc:
         text = f"stream {job.name}: the partial restore is not recorded in the repository: {str(exc).rstrip('.')}."
-        return [Note("merge_not_logged", text + advice, stream=job.name)] if advice else []
+        return [Note("merge_not_logged", text + advice, cause="partial", stream=job.name)] if advice else []
     return []
 
 
