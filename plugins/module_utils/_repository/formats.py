@@ -71,7 +71,9 @@ _CONSUMER = s.record(
     only=True,
 )
 _SOURCES = s.listed(s.record({"key": s.text, "seq": s.count, "at": s.count, "behind": s.flag}, only=True))
-_SERVER = s.record({}, {"version": s.text, "server_name": s.text, "cluster": s.text, "domain": s.text})
+_SERVER = s.record(
+    {}, {"version": s.text, "server_name": s.text, "cluster": s.text, "domain": s.text, "unchanged_since": s.moment}
+)
 _MEMBER = s.record(
     {"status": s.one_of("current", "carried", "skipped", "failed")},
     {"digest": s.text, "reason": s.text, "current_at": s.moment_or_nothing, "suspect": s.flag},
@@ -119,6 +121,7 @@ _VANISHED = s.record(
     {"given_up": s.moment_or_nothing, "exists": s.flag, "others": s.listed(_SET_NAME)},
     only=True,
 )
+TIMING: s.Shape = s.record({}, {"clock_offset": s.whole, "since": s.moment, "continuous": s.flag})
 SET: s.Shape = s.record(
     {"account": s.text, "finished_at": s.moment, "complete": s.flag, "streams": s.mapped(_MEMBER)},
     {
@@ -128,6 +131,7 @@ SET: s.Shape = s.record(
         "replaces": _SET_NAME,
         "merging": s.listed(_SET_NAME),
         "consistent": s.flag,
+        "timing": TIMING,
         "backups": s.count,
         "streams_crc32": s.count,
     },

@@ -16,6 +16,7 @@ import typing as t
 from .._base.files import DATA, MANIFEST_FILE, UnreadableError, read_bytes, read_pieces
 from .._base.shapes import check, one_of, record, too_new
 from .._base.times import SECOND, with_both_names, with_long_names
+from .._base.values import moment
 from .._nats.fence import fenced_config, noted_positions
 from .._nats.model import SILENT_ORIGIN, ConsumerInfo, Json, StreamInfo, StreamState
 from .._nats.unfinished import application_config, application_consumer, fence_of
@@ -176,6 +177,16 @@ class Manifest:
     merged: str = ""
     deleted: t.Sequence[t.Sequence[int]] | None = None
     sources: tuple[SourceRecord, ...] = ()
+
+    @property
+    def since(self) -> str:
+        """The earliest time that it can restore. A full backup of an unchanged stream reaches back to the last one."""
+        return str(self.chain["since"] if self.chain else self.server.get("unchanged_since") or self.started_at)
+
+    @property
+    def recovery_ns(self) -> int:
+        """Its last recovery point."""
+        return int((self.chain or {}).get("time_ns") or moment(self.started_at, "started_at"))
 
     @property
     def fence(self) -> str:

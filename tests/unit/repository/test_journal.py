@@ -25,7 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
     SetFile,
     Vanished,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import parse_moment
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import in_ns, parse_moment
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import load_manifest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import (
     batch,
@@ -219,7 +219,7 @@ def test_a_long_journal_is_one_set_and_finds_each_time(history):
     assert history.listed() == names[-1:]
     store, names = history.restores(*names), sorted(set(names))
     for name, after in zip(names, names[1:]):
-        assert [one.name for one in set_heads(store, "APP", parse_moment(name))][:2] == [name, after]
+        assert [one.name for one in set_heads(store, "APP", in_ns(name))][:2] == [name, after]
 
 
 @pytest.mark.usefixtures("short")
@@ -295,7 +295,7 @@ def test_late_damage_spares_earlier_points(history, kind, harm, position):
     if harm != "lost":
         history.objects[key] = content[:20] if harm == "cut" else content[:-20] + bytes(8) + content[-12:]
     history.restores(*names[:position])
-    assert set_heads(writer.store, "APP", parse_moment(names[2]))[0].name == names[2]
+    assert set_heads(writer.store, "APP", in_ns(names[2]))[0].name == names[2]
     # Without its entry, the last interval was never committed.
     if (kind, harm, position) != ("/sets/", "lost", -1):
         with pytest.raises(StoreError, match="earlier point in time") as caught:

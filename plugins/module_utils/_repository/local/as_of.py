@@ -49,8 +49,7 @@ class AsOf:
 
 def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
     """The backups for a moment. Raises PathError if nothing reaches back to it."""
-    moment = parse_moment(before)
-    later = [one for one in sets if one.whole and parse_moment(one.finished_at) > moment]
+    later = [one for one in sets if one.finished_ns > in_ns(before)]
     chosen, missing = None, None
     try:
         chosen = choose(sets, path, before=before)

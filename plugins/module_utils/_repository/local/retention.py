@@ -16,6 +16,7 @@ from .sets import BackupSet, parse_moment
 
 # What the times of two sets have in common if they are of the same period.
 _PERIODS = {"hourly": "%Y-%m-%d %H:00", "daily": "%Y-%m-%d", "weekly": "%G-W%V", "monthly": "%Y-%m", "yearly": "%Y"}
+DEFAULT_WINDOW = "7d"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -24,7 +25,7 @@ class Keep:
 
     `last`: so many newest sets. `hourly` to `yearly`: one set for each of so many periods that have one.
     `days` and `within` (such as `1y6mo14d12h`) count back from the newest set, not from today: if backups stop, the
-    rules do not empty the repository.
+    rules do not empty the repository. So does `recovery_window`, which is `DEFAULT_WINDOW` for continuous history.
     """
 
     last: int | None = None
@@ -35,6 +36,7 @@ class Keep:
     weekly: int | None = None
     monthly: int | None = None
     yearly: int | None = None
+    recovery_window: str | None = None
 
 
 def _back(moment: datetime.datetime, within: str) -> datetime.datetime:
@@ -82,7 +84,37 @@ def kept_by(sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime) -> 
     for rule, form in _PERIODS.items():
         for name, when in _chosen(dated, getattr(keep, rule) or 0, form):
             found[name].append(f"{rule} ({when})")
-    return found
+    return {**found, **_for_window(dated, found, keep.recovery_window, newest)}
+
+
+def _for_window(
+    dated: t.Sequence[tuple[BackupSet, datetime.datetime]],
+    rules: t.Mapping[str, list[str]],
+    window: str | None,
+    newest: datetime.datetime,
+) -> dict[str, list[str]]:
+    """The sets that only the recovery window keeps. The default reaches no further back than the other `rules`."""
+    start = _back(newest, window or DEFAULT_WINDOW)
+    if not window:
+        start = max(start, min((moment for one, moment in dated if rules[one.name]), default=newest))
+    needed = in_window([one for one, _moment in dated], start, every=bool(window))
+    return {one.name: [f"recovery window ({window or DEFAULT_WINDOW})"] for one in needed if not rules[one.name]}
+
+
+def in_window(
+    sets: t.Sequence[BackupSet], start: datetime.datetime | None = None, *, every: bool = False
+) -> list[BackupSet]:
+    """The sets that restores to the times after `start` need: those with continuous history, or `every` one.
+
+    Until a set is finished, the one before it says which streams exist. So that one is needed too.
+    """
+    finished = [one for one in sets if one.whole]
+    inside = [
+        bool(every or (one.about and one.about.timing.since))
+        and (start is None or parse_moment(one.finished_at) > start)
+        for one in finished
+    ]
+    return [one for number, one in enumerate(finished) if any(inside[number : number + 2])]
 
 
 def _chosen(

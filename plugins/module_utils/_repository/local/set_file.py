@@ -16,7 +16,8 @@ from ..._base.files import SET_FILE, UnreadableError, read_bytes, replace_file
 from ..._base.paths import wrong_in_name
 from ..._base.shapes import both, check, one_of, record, too_new, whole
 from ..._base.text import shown
-from ..._base.times import now, with_both_names, with_long_names
+from ..._base.times import format_time, now, with_both_names, with_long_names
+from ..._base.values import moment
 from ..._nats.model import Json
 from .. import formats
 from ..errors import InvalidBackupError, NewerBackupError
@@ -77,6 +78,40 @@ class Vanished:
         return dataclasses.replace(self, set=left[0], others=tuple(left[1:])) if left else None
 
 
+class Timing(t.NamedTuple):
+    """Places a set on the servers' time line. An object store shows it without a key.
+
+    A set's name and `finished_at` are on the backup host's clock, as are schedules and retention. All times that
+    describe data are on the servers' clock.
+    """
+
+    #: Nanoseconds that the servers' clock was ahead at `finished_at`.
+    clock_offset: int = 0
+    #: Where the continuous history of this set, or of its journal, begins; empty without any.
+    since: str = ""
+    #: Whether a continuous backup wrote or confirmed it last.
+    continuous: bool = False
+
+    @classmethod
+    def load(cls, body: Json) -> Timing:
+        """Read it from the checked fields of a set."""
+        return cls(**{key: value for key, value in (body.get("timing") or {}).items() if value and key in cls._fields})
+
+    def dump(self) -> Json:
+        """What it adds to the fields of a set."""
+        return {"timing": {key: value for key, value in self._asdict().items() if value}} if any(self) else {}
+
+    def on_server(self, finished_at: str) -> int:
+        """When the set was finished, in nanoseconds of server time."""
+        return moment(finished_at, "finished_at") + self.clock_offset
+
+    def since_set(self, first: str) -> Timing:
+        """For the history that begins with the set `first`, if there is one. Releases before 1.3.0 stored only that."""
+        if self.since or not first:
+            return self
+        return self._replace(since=format_time(moment(first, "backup set") + self.clock_offset), continuous=True)
+
+
 @dataclasses.dataclass(frozen=True)
 class SetFile:
     """The content of the file. `complete`: every stream that the last run was to back up is current.
@@ -101,6 +136,7 @@ class SetFile:
     consistent: bool = False
     #: The sets that unfinished merges read, as the fences of the streams named them.
     merging: tuple[str, ...] = ()
+    timing: Timing = dataclasses.field(default_factory=Timing)
 
     def stands_for(self, older: str, own: str) -> bool:
         """Whether this set, whose name is `own`, has all moments of an older one. A backup's set stands for none."""
@@ -148,7 +184,10 @@ def parse(content: bytes, file_path: str) -> SetFile:
         _require_places({**members, **{name: Member("current") for name in vanished}})
         more = (body.get("checked") or "", body.get("account_name") or "", vanished, body.get("replaces") or "")
         consistent, merging = bool(body.get("consistent")), tuple(body.get("merging") or ())
-        return SetFile(body["account"], body["finished_at"], body["complete"], members, *more, consistent, merging)
+        timing = Timing.load(body).since_set(body.get("replaces") or "")
+        return SetFile(
+            body["account"], body["finished_at"], body["complete"], members, *more, consistent, merging, timing
+        )
     except ValueError as exc:
         raise InvalidBackupError(
             f"{file_path} is damaged: {exc}. Use another backup, restore the streams individually, or remove this "
@@ -218,6 +257,7 @@ def content_of(about: SetFile) -> bytes:
         "account": about.account,
         **with_both_names({"finished_at": about.finished_at}),
         "complete": about.complete,
+        **about.timing.dump(),
     }
     if about.checked:
         body["checked"] = about.checked

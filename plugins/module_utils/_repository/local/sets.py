@@ -91,6 +91,11 @@ class BackupSet:
         """When it was finished, RFC 3339; empty if it was not."""
         return self.about.finished_at if self.about else ""
 
+    @property
+    def finished_ns(self) -> int:
+        """The same in server time; 0 if it was not finished."""
+        return self.about.timing.on_server(self.about.finished_at) if self.about else 0
+
 
 @functools.lru_cache(maxsize=4096)
 def is_set_name(name: str) -> bool:
@@ -207,7 +212,7 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
         refuse_newer_set([one for one in sets if wanted in (LATEST, one.name)])
     whole = [one for one in sets if one.whole]
     if before:
-        fitting = [one for one in whole if parse_moment(one.finished_at) <= parse_moment(before)]
+        fitting = [one for one in whole if one.finished_ns <= in_ns(before)]
     else:
         fitting = [one for one in whole if wanted in (LATEST, one.name)]
     # A later set can also show an earlier moment, or stand for a set that is gone.

@@ -169,7 +169,9 @@ class StoreReader(RepositoryReader):
             return {}
 
     def _as_set(self, head: layout.SetHead) -> BackupSet:
-        about = SetFile(account_of(self._account), head.finished_at, head.complete, {}, head.checked)
+        about = SetFile(
+            account_of(self._account), head.finished_at, head.complete, {}, head.checked, timing=head.timing
+        )
         return BackupSet(head.name, f"{self.repository.address}/{head.name}", about)
 
     def overview(self, page: Overview) -> Json:

@@ -20,7 +20,6 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import datetime
 import functools
 import json
 import re
@@ -33,6 +32,7 @@ from ..._nats.model import Json
 from ..._store.place import MissingObjectError, StoreError, ignoring
 from ..._store.store import Store
 from .. import formats
+from ..local.set_file import Timing
 from ..local.sets import is_set_name, parse_moment, set_name
 from .coding import damaged, lacks
 from .parallel import read_each
@@ -52,7 +52,9 @@ _HEAD = s.record(
     },
     {"last": _NAME},
 )
-_ENTRY = s.record({"name": _NAME, "finished_at": s.moment, "base": s.count, "checkpoint": s.count})
+_ENTRY = s.record(
+    {"name": _NAME, "finished_at": s.moment, "base": s.count, "checkpoint": s.count}, {"timing": formats.TIMING}
+)
 
 
 class Entry(t.NamedTuple):
@@ -258,9 +260,9 @@ class Journal:
             raise StoreError(text + hint, error="backup_invalid")
         return None
 
-    def around(self, moment: datetime.datetime) -> t.Iterator[Entry]:
+    def around(self, time_ns: int) -> t.Iterator[Entry]:
         """The last point up to a time, and later ones at growing distances: a stream can be behind for a while."""
-        entry = self.last_where(lambda public: parse_moment(public["finished_at"]) <= moment)
+        entry = self.last_where(lambda public: Timing.load(public).on_server(public["finished_at"]) <= time_ns)
         yield from [entry] if entry else ()
         for distance in (1, 1, 1, 2, 4, 16, 64, 256, 1024):
             start = entry.number + distance if entry else 0

@@ -30,6 +30,7 @@ from ..._store.place import LOST, StoreError
 from ..._store.store import REPLACEMENT, Store, Stored
 from .. import formats
 from ..local import merge_log
+from ..local.set_file import Timing
 from ..local.sets import is_set_name
 from ..manifest import FileDigest
 from . import packs
@@ -59,12 +60,13 @@ _SET = s.record(
         "packs": s.listed(s.record({"folder": s.matching(packs.FOLDER, "a pack folder"), "numbers": RANGES})),
         "more": s.listed(_OBJECT),
         "checked": s.moment,
+        "timing": formats.TIMING,
         **dict.fromkeys(("hosts", "names", "tags", "needs", "metadata_recipients", "merging"), s.listed(s.text)),
     },
 )
 _HEAD = s.record(
     {"finished_at": s.moment, "complete": s.flag, "recipients": s.listed(s.text), "size": s.count},
-    {"names": s.listed(s.text), "checked": s.moment},
+    {"names": s.listed(s.text), "checked": s.moment, "timing": formats.TIMING},
 )
 _OWN = re.compile(
     r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes|writes|follows)-[0-9a-f]+"
@@ -121,6 +123,7 @@ class StoredSet:
     merging: tuple[str, ...] = ()
     #: Stands for a journal whose end is damaged. All but its name is that of the last intact point.
     truncated: bool = False
+    timing: Timing = dataclasses.field(default_factory=Timing)
 
     @property
     def first(self) -> str:
@@ -186,6 +189,7 @@ class SetHead:
     size: int
     names: tuple[str, ...] = ()
     checked: str = ""
+    timing: Timing = dataclasses.field(default_factory=Timing)
 
 
 def folder_digest(folder: str) -> str:
@@ -240,6 +244,7 @@ def set_json(one: StoredSet) -> Json:
         "size": one.size if one.packed else sum(each.size for each in one.objects),
         **({"names": list(one.names)} if one.names else {}),
         **({"checked": one.checked} if one.checked else {}),
+        **one.timing.dump(),
         "index": _object(one.index),
         "objects": [
             _object(each) | ({"metadata": True} if is_new and each.sha256 in one.metadata else {})
@@ -272,7 +277,7 @@ def parse_head(content: bytes, name: str, where: str) -> SetHead:
         raise StoreError(f"{where}: cannot read backup set {name}: {exc}.", error="backup_invalid") from None
     names = tuple(body.get("names") or ())
     about = (body["finished_at"], body["complete"], tuple(body["recipients"]), body["size"])
-    return SetHead(name, *about, names, body.get("checked") or "")
+    return SetHead(name, *about, names, body.get("checked") or "", Timing.load(body))
 
 
 def _object(file: FileDigest) -> Json:
@@ -316,14 +321,16 @@ def point_of(journal: Journal, entry: Entry) -> StoredSet:
     with _readable(where):
         body = {**base, **own, "packs": [*(base.get("packs") or ()), *(own.get("packs") or ())]}
         found = _set_of(body, own["name"], where)
-    return dataclasses.replace(found, point=Point(journal, entry.number, own["checkpoint"]))
+    point = Point(journal, entry.number, own["checkpoint"])
+    return dataclasses.replace(found, point=point, timing=found.timing.since_set(journal.first))
 
 
 def head_of(journal: Journal, entry: Entry) -> SetHead:
     """The head of a point. Raises StoreError."""
     base = next(journal.intact([entry.public["base"]]), entry) if entry.public.get("named") else entry
     fields = {name: value for name, value in {**base.public, **entry.public}.items() if name != "index"}
-    return parse_head(json.dumps(fields).encode(), entry.public["name"], str(journal.store.place))
+    head = parse_head(json.dumps(fields).encode(), entry.public["name"], str(journal.store.place))
+    return dataclasses.replace(head, timing=head.timing.since_set(journal.first))
 
 
 @contextlib.contextmanager
@@ -362,6 +369,7 @@ def _set_of(body: Json, name: str, where: str) -> StoredSet:
         metadata_recipients=tuple(body.get("metadata_recipients") or ()),
         metadata=frozenset(sys.intern(one["sha256"]) for one in body["objects"] if one.get("metadata")),
         merging=tuple(body.get("merging") or ()),
+        timing=Timing.load(body),
         packed=bool(body.get("packed")),
         size=body.get("size") or 0,
         packs={one["folder"]: Ranges(one["numbers"]) for one in body.get("packs") or ()},

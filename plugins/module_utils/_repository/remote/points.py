@@ -64,6 +64,7 @@ class Points:
             packs={**last.packs, **packs},
             packed=True,
             locked=last.locked or about.locked,
+            timing=about.timing._replace(since=last.timing.since),
         )
 
     def append(

@@ -123,7 +123,8 @@ class StoreRetention(Retention):
 
     def _described(self, one: layout.StoredSet) -> BackupSet:
         merging = tuple(map(self._holder, one.merging))
-        return BackupSet(one.name, "", SetFile("", one.finished_at, one.complete, {}, merging=merging))
+        about = SetFile("", one.finished_at, one.complete, {}, one.checked, merging=merging, timing=one.timing)
+        return BackupSet(one.name, "", about)
 
     def _held(self, *, settled: bool) -> set[str]:
         """A user ends a hold by deleting its record. Unless `settled`, another run may be about to write that."""

@@ -19,7 +19,7 @@ from ..content import Content, Contents
 from ..errors import PathError
 from ..local import merge_log
 from ..local.as_of import AsOf, backups_at, held_backups
-from ..local.sets import BackupSet, parse_moment
+from ..local.sets import BackupSet, in_ns, parse_moment
 from ..prune import Pin
 from ..repository import Findings, Part, Repository, Stop, never, store_errors
 from ..writer import SetWriter
@@ -141,13 +141,13 @@ class StoreRepository(Repository):
         self, before: str, opened: t.Callable[[str], BackupSet]
     ) -> tuple[BackupSet | None, t.Iterator[BackupSet]]:
         """The newest set up to a point in time, and the later ones, which are opened as they are needed."""
-        moment = parse_moment(before)
-        ends = {one.name: parse_moment(one.finished_at) for one in set_heads(self.store, self.account, moment)}
+        moment = in_ns(before)
+        ends = {one.name: one.timing.on_server(one.finished_at) for one in set_heads(self.store, self.account, moment)}
         chosen = max((name for name, end in ends.items() if end <= moment), default="")
         return opened(chosen) if chosen else None, (opened(name) for name, end in ends.items() if end > moment)
 
     def _too_early(self, before: str) -> PathError:
-        there = ", ".join(one.name for one in set_heads(self.store, self.account, parse_moment(before))[:10]) or "none"
+        there = ", ".join(one.name for one in set_heads(self.store, self.account, in_ns(before))[:10]) or "none"
         return PathError(
             f"{self.store.place} has no backup of account {self.account} as old as {before}. Choose a later point in "
             f"time. Oldest backup sets: {there}.",

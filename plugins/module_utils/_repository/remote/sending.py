@@ -69,6 +69,7 @@ class CopyOptions:
             packed=len(own) < len(files),
             size=sum(one.size for one in files.values()),
             merging=file.merging,
+            timing=file.timing,
         )
 
 

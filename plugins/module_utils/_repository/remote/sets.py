@@ -8,19 +8,19 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import datetime
 import functools
 import hashlib
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
+from ..._base.times import format_time
 from ..._store.age import can_open, decrypted
 from ..._store.place import LOST, MissingObjectError, StoreError
 from ..._store.store import DOCUMENT, Store, Stored
 from ..errors import PathError
 from ..local.directory import MANIFEST
 from ..local.set_file import content_of, parse
-from ..local.sets import LATEST, BackupSet, is_set_name, parse_moment
+from ..local.sets import LATEST, BackupSet, in_ns, is_set_name
 from ..manifest import FileDigest, Manifest
 from . import layout
 from .coding import damaged, decompressed, lacks
@@ -229,8 +229,7 @@ def _joined(indexes: t.Sequence[Index], where: str) -> Index:
         return first
     files = [parse(one.set_file.encode(), where) for one in indexes]
     about = dataclasses.replace(
-        files[0],
-        finished_at=max(one.finished_at for one in files),
+        max(files, key=lambda one: one.timing.on_server(one.finished_at)),
         complete=all(one.complete for one in files),
         streams={name: member for one in files for name, member in one.streams.items()},
         checked=min(one.checked for one in files),
@@ -244,25 +243,22 @@ def _joined(indexes: t.Sequence[Index], where: str) -> Index:
 # Lists the sets of an account without a key.
 
 
-def set_heads(store: Store, account: str, around: datetime.datetime | None = None) -> list[layout.SetHead]:
+def set_heads(store: Store, account: str, around: int | None = None) -> list[layout.SetHead]:
     """The sets of an account, the oldest first, except those that another run has just removed. Raises StoreError.
 
-    Reads only the beginning of each. `around`: also the points of journals that a restore to this time needs.
+    Reads only the beginning of each. `around`: also the points of journals that a restore to this server time needs.
     """
     catalog = layout.Catalog(store, account)
     journals = catalog.journals
-    # The time can be within the first interval of the next journal.
-    earlier = sum(parse_moment(first) <= around for first in journals) if around else 0
-    near = list(journals)[max(earlier - 2, 0) : earlier + 1]
 
     def points(journal: Journal) -> list[layout.SetHead]:
         last = next(journal.backwards(), None)
-        entries = filter(None, [*(journal.around(around) if around and journal.first in near else ()), last])
-        found = [layout.head_of(journal, one) for one in entries]
+        found = [layout.head_of(journal, last)] if last else []
         if last is None or last.number != journal.end:
             # Only opening a damaged point fails, so that those before it can be chosen.
             known = found[-1] if found else layout.head_of(journal, journal.entry(journal.end))
-            after = max(known.finished_at, known.checked or known.finished_at, key=parse_moment)
+            checked = in_ns(known.checked) - known.timing.clock_offset if known.checked else 0
+            after = format_time(max(in_ns(known.finished_at), checked))
             found.append(dataclasses.replace(known, name=journal.listed()[-1], finished_at=after, complete=False))
         return found
 
@@ -278,7 +274,13 @@ def set_heads(store: Store, account: str, around: datetime.datetime | None = Non
 
     with ThreadPoolExecutor(REQUESTS) as pool:
         heads = [*pool.map(head, (one for one in catalog.objects.items() if one[0] not in journals))]
-        heads += [one for some in pool.map(points, journals.values()) for one in some]
+        ends = list(pool.map(points, journals.values()))
+    heads += [one for some in ends for one in some]
+    if around is not None:
+        # The time can be within the first interval of the next journal.
+        earlier = sum(last.timing.on_server(last.finished_at) <= around for *_intact, last in ends)
+        for journal in list(journals.values())[earlier : earlier + 2]:
+            heads += [layout.head_of(journal, one) for one in journal.around(around)]
     return sorted({one for one in heads if one is not None}, key=lambda one: one.name)
 
 

@@ -158,10 +158,12 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
         )
     first, *others = (parts[host] for host in shard.hosts)
     tags = {file: tag for one in parts.values() for file, tag in zip(one.objects, one.tags or itertools.repeat(""))}
+    latest = max(parts.values(), key=lambda one: one.timing.on_server(one.finished_at))
     whole = dataclasses.replace(
         first,
         name=max(one.name for one in parts.values()),
-        finished_at=max(one.finished_at for one in parts.values()),
+        finished_at=latest.finished_at,
+        timing=latest.timing,
         names=tuple(sorted(name for one in parts.values() for name in one.names)),
         complete=all(one.complete for one in parts.values()),
         objects=tuple(tags),

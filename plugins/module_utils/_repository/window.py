@@ -1,0 +1,78 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The recovery window: which points in time the backups can restore. Pure functions; all times are server time."""
+
+from __future__ import annotations
+
+import typing as t
+
+from .._base.times import format_time
+from .._nats.model import Json
+from .local.set_file import Member
+from .local.sets import BackupSet, in_ns
+from .manifest import Manifest
+
+
+class Span(t.NamedTuple):
+    """A time range in nanoseconds, with both ends.
+
+    Between two recovery points, every stream lacks the messages that came and went. Where acknowledgements delete
+    messages, that is the rule, and `exact` is false.
+    """
+
+    first: int
+    last: int
+    exact: bool = True
+
+    def dump(self) -> Json:
+        """The range as results have it."""
+        return {"from": _text(self.first), "to": _text(self.last)}
+
+
+def _text(time_ns: int) -> str:
+    # A rounded end could lie outside of its range.
+    return format_time(time_ns, 9 if time_ns % 1000 else 6)
+
+
+def span_of(manifest: Manifest, member: Member | None = None) -> Span:
+    """The times that a backup restores. It lasts for as long as its set's `member` found the stream unchanged."""
+    last = max(manifest.recovery_ns, in_ns(member.current_at) if member and member.current_at else 0)
+    exact = manifest.chain is None or manifest.config.get("retention", "limits") == "limits"
+    return Span(min(in_ns(manifest.since), last), last, exact)
+
+
+def joined(spans: t.Iterable[Span]) -> list[Span]:
+    """The union of ranges, the earliest first."""
+    found: list[Span] = []
+    for one in sorted(spans):
+        if found and one.first <= found[-1].last:
+            found[-1] = Span(found[-1].first, max(found[-1].last, one.last), found[-1].exact and one.exact)
+        else:
+            found.append(one)
+    return found
+
+
+def restorable(account: str, history: t.Iterable[tuple[Manifest, Member | None]]) -> list[Json]:
+    """The ranges and gaps of each stream. `history`: the intact backups of an account."""
+    spans: dict[str, list[Span]] = {}
+    for manifest, member in history:
+        spans.setdefault(manifest.stream, []).append(span_of(manifest, member))
+    return [{"account": account, "stream": stream, **_with_gaps(joined(own))} for stream, own in sorted(spans.items())]
+
+
+def _with_gaps(ranges: t.Sequence[Span]) -> Json:
+    return {
+        "ranges": [{**one.dump(), "exact": one.exact} for one in ranges],
+        "gaps": [Span(one.last, other.first).dump() for one, other in zip(ranges, ranges[1:])],
+    }
+
+
+def continuous_history(sets: t.Iterable[BackupSet]) -> list[Span]:
+    """The ranges for which these sets have continuous history. It needs no key, so it cannot show single streams."""
+    return joined(
+        Span(in_ns(about.timing.since), max(one.finished_ns, in_ns(about.checked) if about.checked else 0))
+        for one in sets
+        if (about := one.about) and about.timing.since
+    )
