@@ -21,7 +21,7 @@ small-environment = python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m 
   "$$python" tests/tools/environment.py .cache/venv-$(1) tests/requirements/$(1).txt && wait
 
 .PHONY: help demo test test-ci test-full tiers lint format unit integration molecule generate docs build clean
-.PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin chaos histories quotas fuzz coverage mutants
+.PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin lifetime chaos histories quotas fuzz coverage mutants
 .PHONY: bench bench-scale bench-large bench-check
 .PHONY: version changelog add-release requirements recordings record venv
 
@@ -110,6 +110,9 @@ test-main: venv ## a smoke test with nats-server from its main branch (REF=lates
 
 twin: venv ## play random applications on twins, one of which is lost and restored (TWIN_ARGS: --seconds, --seed, --help)
 	@$(RUN) -m twin.run $(TWIN_ARGS)
+
+lifetime: venv ## simulate 100 days of scheduled jobs with faults, in each kind of repository (LIFETIME_ARGS: --seeds, --help)
+	@$(RUN) -m lifetime $(LIFETIME_ARGS)
 
 chaos: venv ## inject every fault into every operation (CHAOS=operations, places, answers or soak; CHAOS_ARGS=--help)
 	@$(RUN) -m chaos.$(or $(CHAOS),matrix) $(CHAOS_ARGS)

@@ -116,6 +116,11 @@ def dump(endpoint: Endpoint, stream: str, user: str = "app", **options: Any) -> 
     return run(_with(endpoint, user, options, lambda js: js.dump(stream)))
 
 
+def messages(endpoint: Endpoint) -> dict[str, list[Message]]:
+    """Return the messages of every stream, by its name."""
+    return {name: dump(endpoint, name) for name in stream_names(endpoint)}
+
+
 def fetch(endpoint: Endpoint, stream: str, user: str = "app", **options: Any) -> list[Message]:
     """Return every message as `dump` does, but each fetched by its sequence: no consumer is made."""
     return run(_with(endpoint, user, options, lambda js: js.fetch(stream)))

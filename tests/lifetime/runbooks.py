@@ -1,0 +1,135 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Runs a runbook without ansible-playbook, which takes seconds to start.
+
+The plan, the role's defaults and tasks, and the report all come from the collection under test.
+"""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import itertools
+import uuid
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import jinja2
+import jinja2.meta
+import yaml
+from ansible.plugins.filter.core import FilterModule
+from ansible.plugins.test.core import TestModule
+
+from .planted import PLUGINS
+from .processes import Result
+
+RunModule = Callable[[str, dict[str, Any]], Result]
+_COLLECTION = "natsops.jetstream."
+_OMIT = "__omit__"
+_KEYWORDS = {
+    "name",
+    "register",
+    "loop",
+    "loop_control",
+    "vars",
+    "module_defaults",
+    "when",
+    "failed_when",
+    "changed_when",
+}
+
+
+def _plugin(name: str) -> Any:
+    return importlib.import_module(f"{PLUGINS}.{name}")
+
+
+@functools.cache
+def role_file(role: str, name: str) -> Any:
+    root = Path(_plugin("filter.runbooks").__file__).parents[2]
+    return yaml.safe_load((root / "roles" / role / f"{name}.yml").read_text(encoding="utf-8"))
+
+
+@functools.cache
+def _jinja() -> jinja2.Environment:
+    jinja = jinja2.Environment(undefined=jinja2.ChainableUndefined)
+    own = {_COLLECTION + name: one for name, one in _plugin("filter.runbooks").FilterModule().filters().items()}
+    jinja.filters = {**FilterModule().filters(), **jinja.filters, **own, "product": itertools.product}
+    jinja.tests = {**TestModule().tests(), **jinja.tests}
+    return jinja
+
+
+@functools.cache
+def _compiled(text: str) -> tuple[Callable[..., Any], set[str]]:
+    """A function that renders a template, and the variables that it reads. A lone expression keeps its type."""
+    jinja = _jinja()
+    lone = text.rfind("{{") == 0 and text.endswith("}}")
+    render = jinja.compile_expression(text[2:-2], undefined_to_none=False) if lone else jinja.from_string(text).render
+    return render, jinja2.meta.find_undeclared_variables(jinja.parse(text))
+
+
+def _render(value: Any, templates: dict[str, Any], facts: dict[str, Any]) -> Any:
+    """As in Ansible, the variables in `templates` are rendered when they are read, and `facts` never."""
+    if isinstance(value, dict):
+        rendered = {name: _render(one, templates, facts) for name, one in value.items()}
+        return {name: one for name, one in rendered.items() if one != _OMIT}
+    if not isinstance(value, str) or "{{" not in value:
+        return value
+    render, names = _compiled(value.strip())
+    lazy = {name: _render(templates[name], templates, facts) for name in names & templates.keys() - facts.keys()}
+    found = render(**lazy, **facts)
+    return list(found) if hasattr(found, "__next__") else found
+
+
+def _run_task(task: dict[str, Any], facts: dict[str, Any], run_module: RunModule) -> Result:
+    (module,) = task.keys() - _KEYWORDS
+    templates = task.get("vars", {})
+
+    def once(item: dict[str, Any]) -> Result:
+        known = {**facts, **item}
+        if not _render(f"{{{{ {task.get('when', True)} }}}}", templates, known):
+            return {"skipped": True, **item}
+        login = _render(task.get("module_defaults", {}), templates, known).get(f"group/{_COLLECTION}jetstream", {})
+        result = run_module(module.removeprefix(_COLLECTION), {**login, **_render(task[module], templates, known)})
+        return {**result, **item, "failed": task.get("failed_when", result.get("failed", False))}
+
+    if "loop" not in task:
+        return once({})
+    return {
+        "results": [once({task["loop_control"]["loop_var"]: one}) for one in _render(task["loop"], templates, facts)]
+    }
+
+
+def run(role: str, inventory: dict[str, Any], run_module: RunModule, *, check_mode: bool = False) -> Result:
+    """Run the steps of the role `common`. Returns the report."""
+    engine, action, hooks, report = (
+        _plugin(f"plugin_utils.runbooks.{name}") for name in ("engine", "action", "hooks", "report")
+    )
+
+    def ask(
+        module: str, options: Result, login: Result | None = None, *, check: bool = False, real: bool = False
+    ) -> Result:
+        given = {name: value for name, value in options.items() if value is not None}
+        return run_module(
+            str(module), {**(login or {}), **given, "_ansible_check_mode": (check or check_mode) and not real}
+        )
+
+    defaults = role_file(role, "defaults/main")
+    options = role_file(role, "meta/argument_specs")["argument_specs"]["main"]["options"]
+    facts = {**inventory, "omit": _OMIT, "inventory_hostname": "localhost", "ansible_check_mode": check_mode}
+    facts = {**_render(defaults, defaults, facts), **facts}
+    own = action.own_variables(role, {name: facts[name] for name in options if name in facts}, options)
+    own.update(verb=role, kubernetes={}, run=uuid.uuid4().hex)
+    plan = engine.plan(role, own, ask, check_mode=check_mode)
+    steps = hooks.steps(role, [], engine.needless_parts(role, plan)) if plan["act"] else []
+    facts["__common_plan"] = {**plan, "steps": steps, "paths": own, "seconds": own}
+    failure = ""
+    for task in (task for step in steps for task in role_file(role, f"tasks/{step}")):
+        result = facts[task.get("register", "_")] = _run_task(task, facts, ask)
+        if result.get("failed"):
+            failure = result["msg"]
+            break
+    done = _render(role_file(role, "tasks/main")[0]["vars"]["common_done"], {}, facts) if steps else {}
+    known = {**plan, "done": done, "failure": failure, "started_at": report.now(), "check_mode": check_mode}
+    return engine.finish(role, own, ask, known)[0]
