@@ -185,6 +185,12 @@ streams:
       description: Consumers that were missing from the snapshot and were recreated from the manifest.
       type: list
       elements: str
+    recovery_point:
+      description:
+        - The time that a point-in-time restore reached (RFC 3339, server time).
+        - If it is before the requested time, the module warns with V(older_backup) or V(moment_between).
+      type: str
+      version_added: 1.3.0
     selected:
       description:
         - Details of the restored selection, if the snapshot was rewritten. See
@@ -259,6 +265,11 @@ set:
   description: Name of the restored backup set.
   type: str
   returned: when O(set) or O(before) is specified
+recovery_point:
+  description: The earliest RV(streams[].recovery_point).
+  type: str
+  returned: when O(before) is specified, or O(until) is a time
+  version_added: 1.3.0
 set_finished_at:
   description: Completion time of the restored backup set (RFC 3339).
   type: str

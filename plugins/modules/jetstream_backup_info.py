@@ -184,6 +184,12 @@ sets:
     finished:
       description: Alias of RV(sets[].finished_at).
       type: str
+    clock_offset:
+      description:
+        - Seconds that the servers' clock was ahead of the backup host's at RV(sets[].finished_at).
+        - That time and the set's name are on the backup host's clock. Recovery points are in server time.
+      type: float
+      version_added: 1.3.0
     checked:
       description: When a backup run last confirmed that the streams still match this set (RFC 3339).
       type: str

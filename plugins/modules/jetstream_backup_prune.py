@@ -77,6 +77,15 @@ options:
       - The duration is measured from the newest set, not from the current time. If backups stop, the remaining sets
         therefore do not expire.
     type: str
+  keep_recovery_window:
+    description:
+      - Keep everything that a point-in-time restore needs for any time within this duration of the newest set, such
+        as V(14d). That includes the last set before the window. The format is that of O(keep_within).
+      - Without this option, the history of continuous backups is kept for 7 days, but no further back than the oldest
+        set that the other rules keep. V(0d) disables that.
+    type: str
+    aliases: [recovery_window]
+    version_added: 1.3.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.attributes.full
@@ -87,7 +96,7 @@ attributes:
       - The module deletes nothing.
   diff_mode:
     details:
-      - Shows a table with each backup set, the action taken and the deciding rule.
+      - Shows a table with each backup set, the action taken and the deciding rule, and the recovery window.
   idempotent:
     details:
       - A second run deletes nothing unless there are new backup sets.
@@ -149,6 +158,15 @@ damaged:
   elements: str
   returned: success
   version_added: 1.1.0
+recovery_window:
+  description:
+    - The time ranges with continuous history C(before) and C(after) the prune, oldest first. Each has C(from) and
+      C(to).
+    - A prune needs no key, so these ranges do not show the gaps of single streams. For those, see
+      RV(natsops.jetstream.jetstream_backup_info#module:restorable).
+  type: dict
+  returned: success
+  version_added: 1.3.0
 bytes:
   description: Size of the deleted data, in bytes.
   type: int

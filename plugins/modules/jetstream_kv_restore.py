@@ -159,6 +159,11 @@ set:
   description: Name of the backup set that contains the backup.
   type: str
   returned: when a backup set was selected
+recovery_point:
+  description: The time up to which the restore found every write (RFC 3339, server time).
+  type: str
+  returned: when O(before) is specified
+  version_added: 1.3.0
 moment:
   description:
     - Precision of the restore. C(from) is the backup's recovery point, and C(to) is the target time.

@@ -156,6 +156,13 @@ consumers_created:
   type: list
   elements: str
   returned: success
+recovery_point:
+  description:
+    - The time that the restore reached (RFC 3339, server time).
+    - If it is before the requested time, the module warns with V(older_backup) or V(moment_between).
+  type: str
+  returned: when O(until) is a time
+  version_added: 1.3.0
 selected:
   description:
     - Details of the restored selection. C(messages), C(first_seq) and C(last_seq) describe the selected messages,

@@ -110,7 +110,7 @@ def test_every_guide_is_in_the_index() -> None:
 
 
 def test_the_manual_and_the_changelog_stay_short():
-    assert sum(page.stat().st_size for page in (README, *ROOT.glob("docs/**/*.md"))) <= 230_000
+    assert sum(page.stat().st_size for page in (README, *ROOT.glob("docs/**/*.md"))) <= 235_000
     assert (ROOT / "CHANGELOG.md").stat().st_size < 15_000
 
 

@@ -95,6 +95,9 @@ async def _restore_account(
         results = await restore.run()
         account = session.account
     lost = lacking(chosen, restore.selector) if chosen else []
+    absent = sorted(restore.behind.keys() - {result.stream for result in results})
+    lost += [restore.behind[name].warning(name) for name in absent if name in restore.selector]
+    reached = [result.recovery_point for result in results if result.recovery_point]
     idle = (*restore.selector.warnings("backup"), *unmatched_subjects(results, options.stream.selection))
     statuses = [_DONE.get(result.status, result.status) for result in results]
     refused = [one for result in results for one in getattr(result.failure, "values", {}).get("stray_copies", ())]
@@ -114,6 +117,7 @@ async def _restore_account(
             "account": account,
             "streams": [restore_json(result) for result in results],
             "summary": {name: statuses.count(name) for name in names},
+            **({"recovery_point": min(reached)} if reached else {}),
             **({"stray_copies": list({one["name"]: one for one in refused}.values())} if refused else {}),
             **(with_both_names({"set": chosen.name, "set_finished_at": chosen.finished_at}) if chosen else {}),
         },

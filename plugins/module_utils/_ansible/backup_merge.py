@@ -21,14 +21,15 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json, StreamState
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import PathError
-from .._repository.local.as_of import as_of, begins_at
+from .._repository.local.as_of import as_of
 from .._repository.local.chain import chained
 from .._repository.local.directory import Staging, check_directory_path, looks_like_backup, normal_path, os_errors
 from .._repository.local.merge import Merged, Wanted, mark_of, merge
 from .._repository.local.new_set import link_stream
-from .._repository.local.sets import choose, held_backup, in_ns, listed_sets, parse_moment
+from .._repository.local.sets import choose, held_backup, in_ns, listed_sets
 from .._repository.local.wrong_path import SETS, STREAM, STREAMS, account_path, below, has_sets, kind, wrong_path_error
 from .._repository.selection import Selector
+from .._repository.window import Behind, span_of
 from .argspec import PROGRESS, ArgumentSpec, named
 from .module import Context, Outcome
 from .shared.sentences import merge_sentence
@@ -101,18 +102,18 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
 def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work], tuple[Note, ...]]:
     """Whether `path` is the backup of only one stream, the backups to read, and warnings."""
     before = params["before"] or ""
-    moment = parse_moment(before) if before else None
-    time_ns = in_ns(before) if moment else None
+    time_ns = in_ns(before) if before else None
     form = "" if params["format"] == "auto" else params["format"]
     alone = looks_like_backup(path)
     held: dict[str, str] = {}
+    behind: dict[str, Behind] = {}
     if alone:
         directories = {os.path.basename(path): path}
     elif has_sets(path):
         sets = listed_sets(path)
         if before:
             found = as_of(sets, path, before)
-            held, chosen = found.held, found.chosen
+            held, chosen, behind = found.held, found.chosen, found.behind
         else:
             chosen = choose(sets, path)
         directories = {os.path.basename(one): one for one in below(chosen.path)} if chosen else {}
@@ -126,9 +127,9 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work],
         if not alone and name not in selector:
             continue
         backup = inspect(directory, "none")
-        if moment and backup.manifest and begins_at(backup.manifest) > moment:
+        if time_ns is not None and backup.manifest and span_of(backup.manifest).first > time_ns:
             raise PathError(
-                f"The earliest recovery point of backup {directory} is {begins_at(backup.manifest).isoformat()}, "
+                f"The earliest recovery point of backup {directory} is {backup.manifest.since}, "
                 f"which is after {before}. Use an older backup set, or exclude the stream.",
                 error="set_not_found",
             )
@@ -139,7 +140,8 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work],
             f"No backup of the selected streams found in {path}. Check the streams and exclude options.",
             error="stream_not_found",
         )
-    return alone, wanted, () if alone else selector.warnings("backup")
+    older = (one.warning(name) for name, one in sorted(behind.items()) if name in selector)
+    return alone, wanted, () if alone else (*selector.warnings("backup"), *older)
 
 
 def _copies(one: Wanted, backup: Backup) -> bool:

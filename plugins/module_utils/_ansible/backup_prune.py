@@ -11,7 +11,7 @@ import math
 import typing as t
 
 from .._base.notes import Note
-from .._base.text import count, listing, size
+from .._base.text import count, listing, size, time_ranges, window_change
 from .._base.times import with_both_names
 from .._nats.errors import OptionsError
 from .._nats.model import Json
@@ -20,6 +20,7 @@ from .._repository.local.retention import Keep
 from .._repository.local.sets import check_repository
 from .._repository.local.wrong_path import SETS, account_path, has_sets, wrong_path_error
 from .._repository.prune import Freed, Pruned
+from .._repository.window import continuous_history
 from .._store.place import parse_place
 from .argspec import PROGRESS, STORE, ArgumentSpec
 from .module import Context, Outcome
@@ -27,7 +28,7 @@ from .shared.repository import open_repository, parse_address
 from .shared.sentences import prune_sentence
 
 _COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
-_RULES = ("keep_days", "keep_within", *(f"keep_{name}" for name in _COUNTS))
+_RULES = ("keep_days", "keep_within", "keep_recovery_window", *(f"keep_{name}" for name in _COUNTS))
 BACKUP_PRUNE = ArgumentSpec(
     {
         "path": {"type": "path", "required": True},
@@ -36,6 +37,7 @@ BACKUP_PRUNE = ArgumentSpec(
         **PROGRESS,
         **STORE,
         "keep_within": {"type": "str"},
+        "keep_recovery_window": {"type": "str", "aliases": ["recovery_window"]},
         **{f"keep_{name}": {"type": "int"} for name in _COUNTS},
     },
     required_one_of=(_RULES,),
@@ -76,6 +78,10 @@ def _prune(context: Context) -> Outcome:
         copies = {place: newest.get(place, "") for place in map(str, map(parse_place, params["copies"]))}
         plan = repository.retention.prune(keep, check=context.check_mode, copies=copies)
     done = plan.freed or Freed()
+    window = {
+        "before": [one.dump() for one in continuous_history(one.set for one in plan.decisions)],
+        "after": [one.dump() for one in continuous_history(one for one, _reason in plan.kept)],
+    }
     values: Json = {
         "path": path,
         "removed": [one.name for one in plan.removed],
@@ -85,10 +91,15 @@ def _prune(context: Context) -> Outcome:
         ],
         "not_copied": _not_copied(plan),
         "damaged": list(plan.damaged),
+        "recovery_window": window,
     }
     if plan.freed is not None:
         values["bytes"] = done.size
     sentence = prune_sentence(values["removed"], len(plan.kept), check=context.check_mode)
+    table = _table(plan)
+    if window["before"]:
+        sentence += f" Recovery window: {window_change(window)}."
+        table += "".join(f"recovery window {side + ':':<8}{time_ranges(ranges)}\n" for side, ranges in window.items())
     for one in values["not_copied"]:
         sentence += f" Kept {count(len(one['sets']), 'old backup set')} not yet copied to {one['dest']}."
     if done.size:
@@ -103,7 +114,7 @@ def _prune(context: Context) -> Outcome:
     )
     warnings = (Note("repository_damaged", lost, cause="data_missing"),) if plan.damaged else ()
     changed = bool(plan.removed or done.size)
-    return Outcome(changed, values, diff={"prepared": _table(plan)}, warnings=warnings, sentence=sentence)
+    return Outcome(changed, values, diff={"prepared": table}, warnings=warnings, sentence=sentence)
 
 
 def _not_copied(done: Pruned) -> list[Json]:

@@ -80,14 +80,15 @@ async def _restore(
             await restore.finish(found.values["path"], check=check)
         except NatsError as exc:
             failure = exc
-    report = restore.report
+    report, moment = restore.report, restore.moment.summary()
     changes = sorted(report.listed, key=lambda one: one["key"])
     return Outcome(
         changed=any(report.counts[one] for one in WRITES) or restore.changed,
         values={
             "bucket": options.bucket,
             **found.values,
-            "moment": restore.moment.summary(),
+            "moment": moment,
+            **({"recovery_point": moment["to" if moment["exact"] else "from"]} if options.moment_ns else {}),
             "summary": {status.value: number for status, number in report.counts.items()},
             "changes": [{**one, "status": _WOULD.get(one["status"], one["status"])} for one in changes]
             if check

@@ -24,6 +24,7 @@ from .._repository.local.wrong_path import STREAM, wrong_path_error
 from .._repository.repository import Repository
 from .._repository.results import restore_json
 from .._restore.model import RestoreOptions
+from .._restore.recovery_point import ends_before, with_recovery_point
 from .._restore.renamed_bucket import notes_on_name
 from .._restore.stream import restore_stream
 from .argspec import OPENS, ArgumentSpec
@@ -67,6 +68,8 @@ async def _restore(context: Context, path: str, options: RestoreOptions) -> Outc
         options = dataclasses.replace(options, strays=strays)
         with meter.stream(options.stream or backup.stream, backup.size):
             result = await restore_stream(session, backup, options, check=context.check_mode)
+    until_ns = options.selection.until_ns
+    result = with_recovery_point(result, until_ns, ends_before(backup, until_ns))
     plain = notes_on_name(backup.config, options.stream, options.config)
     values = restore_json(result)
     values.pop("warnings", None)

@@ -54,7 +54,7 @@ from .._repository.writer import PreviousBackups
 from .options import BackupOptions, check_sizes
 from .order import Count, Order, Positions, left_behind, other_accounts
 from .plan import Target, glances
-from .preflight import check_memory, is_incomplete, release_line_notes, restore_unfinished
+from .preflight import check_memory, clock_notes, is_incomplete, release_line_notes, restore_unfinished
 from .slots import USUAL, Slots, held_until
 from .stream import predict_backup, transfer_if_changed
 
@@ -174,7 +174,7 @@ class AccountBackup:
             js.connection.subscriptions.expect_several()
         notes = release_line_notes(js, chosen, self._options.stream.critical)
         elsewhere = other_accounts(chosen) if self._options.consistent else ()
-        return listing, (*self._selector.warnings(), *notes, *elsewhere)
+        return listing, (*self._selector.warnings(), *notes, *clock_notes(chosen), *elsewhere)
 
     def _without_restoring(self, listing: Listing[StreamInfo]) -> Listing[StreamInfo]:
         """The list in which these streams exist without a state, so that none counts as deleted or rolled back."""

@@ -15,7 +15,7 @@ from .._base.directories import remove_file
 from .._base.files import write_new
 from .._base.notes import Note
 from .._base.threads import Worker
-from .._base.times import now
+from .._base.times import format_time, up_to_microsecond
 from .._nats.api import JetStream
 from .._nats.errors import TooLargeError
 from .._nats.hops import is_far
@@ -35,6 +35,7 @@ from .._snapshot.check.file import check_file
 from .._snapshot.check.quick import settle_end
 from .._snapshot.ranges import Ranges
 from .._snapshot.report import SnapshotReport
+from .._snapshot.states import time_ns
 from .._snapshot.v2.reader import read_entries
 from .options import BackupOptions, Transfer
 from .positions import early_edits, hold_positions
@@ -68,7 +69,7 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
 async def _transfer(
     js: JetStream, source: Source, options: BackupOptions, sizes: Transfer, stage: str, worker: Worker
 ) -> StreamResult:
-    started = now()
+    started = source.info.server_now()
     data = os.path.join(stage, _DATA)
     sources = await read_sources(js, source.info)
     snapshot, notes = await _receive(js, source, options, sizes, data, worker)
@@ -82,7 +83,7 @@ async def _transfer(
         raise
 
     def conclude() -> StreamResult:
-        report = counted_if_short(snapshot.config, state, after.state, early or check(), data)
+        report = counted_if_short(snapshot.config, state, after, early or check(), data)
         judgement = judge_completeness(source.info, after, snapshot.config, state, report, data)
         if judgement.suspicion:
             notes.append(judgement.suspicion.sentence(name))
@@ -215,6 +216,11 @@ def _write_manifest(
         for record in records
         if not record.in_archive
     ]
+    finished, last_message = source.info.server_now(), format_time(up_to_microsecond(time_ns(state.last_ts)), 6)
+    unchanged = source.unchanged_since and (state.extent, config) == (
+        source.info.state.extent,
+        stored_config(source.info.config, None),
+    )
     manifest = Manifest(
         stream=name,
         account=source.account,
@@ -229,9 +235,10 @@ def _write_manifest(
         created=source.info.created,
         consumers=records,
         with_consumers=source.consumers is not None,
-        server=server_of(js, source),
-        started_at=started,
-        finished_at=now(),
+        server=server_of(js, source) | ({"unchanged_since": source.unchanged_since} if unchanged else {}),
+        # This is its recovery point, so it must not precede a message that arrived before the snapshot began.
+        started_at=min(max(started, last_message), finished),
+        finished_at=finished,
         verified=options.verify,
         max_payload=0 if is_far(js) else js.connection.server_max_payload,
         kept_all=judgement.kept_all,
@@ -280,7 +287,7 @@ async def ask_again(js: JetStream, name: str, state: StreamState, report: Snapsh
 
 
 def counted_if_short(
-    config: Json, state: StreamState, after: StreamState, report: SnapshotReport, data: str
+    config: Json, state: StreamState, after: StreamInfo, report: SnapshotReport, data: str
 ) -> SnapshotReport:
     """The report, with the number of messages in the file `data` if that is too short for all of them.
 
@@ -289,10 +296,14 @@ def counted_if_short(
     """
     if report.format != "V2" or report.complete or not report.valid or report.raw_size >= _least_size(state):
         return report
-    if not suspect.kept_all(config, state, after):
+    if not _kept_all(config, state, after):
         return report
     messages = sum(1 for entry, _order in read_entries(data, headers=False, payloads=False) if entry.sequence)
     return dataclasses.replace(report, complete=True, messages=messages)
+
+
+def _kept_all(config: Json, state: StreamState, after: StreamInfo) -> bool:
+    return suspect.kept_all(config, state, after.state, time_ns(after.server_now()) / 1e9)
 
 
 def _least_size(state: StreamState) -> int:
@@ -309,7 +320,7 @@ def judge_completeness(
     """Compare a snapshot with its stream `before` it, and `info` after it. It may read the file `data`."""
     fewer = suspect.missing_count(state, report)
     after = info.state
-    kept = info.created == before.created and suspect.kept_all(config, state, after)
+    kept = info.created == before.created and _kept_all(config, state, info)
     missing: tuple[str, ...] = ()
     if fewer and kept and after.deleted is not None:
         missing = _missing(state, after, fewer, data)

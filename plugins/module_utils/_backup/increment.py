@@ -18,7 +18,7 @@ from .._base.directories import remove_file, remove_path
 from .._base.files import create_file, make_directory, write_new
 from .._base.notes import Note
 from .._base.threads import Worker, in_thread
-from .._base.times import format_ns, now
+from .._base.times import format_ns, format_time, up_to_microsecond
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
 from .._nats.hops import is_far
@@ -46,7 +46,7 @@ from .tail.model import AT_ANY_COST, Before, ContinuityError, DeniedError, Head,
 from .tail.pool import ReaderPool
 from .tail.read import read_tail
 
-# Nanoseconds that clocks may differ. A full backup has the time of the clock here, an increment that of the server.
+# Nanoseconds that the clocks of a stream's successive leaders may differ.
 _CLOCK = 600_000_000_000
 # A busy queue has a moment now and then whose messages all wait long enough.
 _PATIENT = dataclasses.replace(AT_ANY_COST, patience=2.0)
@@ -74,7 +74,6 @@ async def take_increment(
     Returns why that is impossible, and the directory is empty again, if the stream has to be transferred completely.
     That reason is a `Note` if somebody has to look at it. `config` is saved in place of the stream's own.
     """
-    started = now()
     manifest = t.cast("Manifest", before.manifest)
     broken = functools.partial(Note, "continuity_broken", stream=source.info.name)
     chain_end = functools.partial(previous.chain_end, before)
@@ -112,6 +111,7 @@ async def take_increment(
             gone=head.gone,
             sources=tuple(vars(one) for one in sources),
         )
+        taken = format_time(moment.time_ns, 6)
         about = dataclasses.replace(
             manifest,
             config=config,
@@ -119,8 +119,8 @@ async def take_increment(
             exact=True,
             consumers=records,
             server=server_of(js, source),
-            started_at=pool.listed_at if pool and head.listed else started,
-            finished_at=now(),
+            started_at=taken,
+            finished_at=max(taken, source.info.server_now()),
             max_payload=_payload(js, manifest),
             sources=sources,
         )
@@ -158,7 +158,7 @@ def _later(head: Head, last: ChainEnd) -> int:
             head.info.name,
             f"the last backup has a timestamp in the future ({format_ns(earliest)}). A clock was set back.",
         )
-    return max(head.time_ns, earliest)
+    return up_to_microsecond(max(head.time_ns, earliest))
 
 
 def _record(info: ConsumerInfo, config: Json) -> ConsumerRecord:
@@ -200,7 +200,7 @@ async def from_messages(js: JetStream, source: Source, config: Json | None, stag
 
 def _empty_backup(js: JetStream, source: Source, directory: str) -> Backup:
     """The backup of the stream before its first message."""
-    info, moment = source.info, now()
+    info, moment = source.info, source.info.server_now()
     make_directory(directory)
     with create_file(os.path.join(directory, DATA_V2)) as file:
         V2Writer(file, (), time.time_ns()).finish(_EMPTY, ())
@@ -411,7 +411,7 @@ class IncrementWriter:
 
 def _new_chain(base: Manifest) -> Json:
     """The chain behind a full backup. It keeps what only the manifest of that backup has."""
-    chain: Json = {"after": base.state.last_seq, "since": base.started_at, "moments": 0}
+    chain: Json = {"after": base.state.last_seq, "since": base.since, "moments": 0}
     more = {
         "consumers": [one.dump() for one in base.consumers if not one.in_archive],
         "sources": [vars(one) for one in base.sources],

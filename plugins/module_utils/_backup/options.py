@@ -57,6 +57,10 @@ class BackupOptions:
     chain_bytes: int = 0
     #: The share of its limits at which a chain ends.
     chain_share: float = 1.0
+    #: Leave no gap in continuous history: take an increment wherever that is possible.
+    seamless: bool = False
+    #: Begin a new chain, even if the stream has not changed since the last increment.
+    renew: bool = False
     reads_memory: bool = False
     positions: tuple[ConsumerInfo, ...] | None = None
     #: The open readers of a continuous backup.

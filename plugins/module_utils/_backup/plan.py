@@ -14,7 +14,7 @@ from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.text import count
 from .._base.threads import in_thread
-from .._base.times import ZERO, parse_ns
+from .._base.times import ZERO, format_ns, parse_ns
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
 from .._nats.session import Session
@@ -49,6 +49,8 @@ LARGE = 64 << 20
 #: With more increments than this, or with increments larger than this share of the stream, a full backup is better.
 MOST_MOMENTS = 10_000
 MOST_SHARE = 0.5
+# Each run adds a file to a chain in an object store, also those that stop before they can renew it.
+_SPARE_FILES = 4
 
 
 class Cause(enum.Enum):
@@ -148,7 +150,7 @@ async def plan_backup(
         return dataclasses.replace(found, fence=fence, notes=(*found.notes, *notes))
 
     source: Source | None = None
-    if target.glanced is not None:
+    if target.glanced is not None and not options.renew:
         source = await session.run(read)
         if _is_current(target.glanced, source):
             return Unchanged(target.glanced, source.notes)
@@ -159,6 +161,8 @@ async def plan_backup(
         source = await session.run(read)
     manifest = base.manifest if base else None
     reason = why_transfer(base, source, force=options.force)
+    if reason is None and options.renew:
+        reason = Reason(Cause.CHANGED)
     if reason is None:
         manifest = t.cast("Manifest", manifest)
         doubts = (manifest.suspect.sentence(info.name),) if manifest.suspect else ()
@@ -167,6 +171,8 @@ async def plan_backup(
         source = await _compared(session, source, manifest, target, options)
     instead = why_full(source, base, reason, options, target.previous)
     if instead or base is None:
+        if manifest and not options.replaces and _is_current(manifest, source):
+            source = dataclasses.replace(source, unchanged_since=format_ns(manifest.recovery_ns))
         return Full(source, reason, instead, first=base is None)
     return Incremental(source, reason, base)
 
@@ -277,9 +283,11 @@ def why_full(
         return "a backup was merged into the stream"
     if manifest.with_consumers != (source.consumers is not None):
         return "the consumers option has changed since the previous backup"
-    if manifest.chain and ends_chain(manifest, options, previous):
+    # A full backup leaves a gap after the last increment, unless it follows at once. A continuous backup sees to that.
+    waits = options.seamless and not (options.renew or previous.can_merge) and len(tails_of(manifest)) < len(TAILS)
+    if manifest.chain and not waits and ends_chain(manifest, options, previous):
         return f"the backup chain already has {count(manifest.chain['moments'], 'incremental backup')}"
-    if options.mode == "incremental":
+    if options.mode == "incremental" or options.seamless:
         return ""
     info = source.info
     if info.bytes < previous.small_stream:
@@ -290,12 +298,11 @@ def why_full(
 
 
 def ends_chain(manifest: Manifest, options: BackupOptions, previous: PreviousBackups) -> bool:
-    """Whether a chain can take no further increment."""
+    """Whether a chain is due for a full backup."""
     if manifest.chain and (manifest.chain["moments"] >= MOST_MOMENTS or previous.is_scattered(manifest)):
         return True
-    return not previous.can_merge and (
-        len(tails_of(manifest)) >= len(TAILS) * options.chain_share or is_too_long(manifest, options, more=1)
-    )
+    files = min(len(TAILS) * options.chain_share, len(TAILS) - (_SPARE_FILES if options.seamless else 0))
+    return not previous.can_merge and (len(tails_of(manifest)) >= files or is_too_long(manifest, options, more=1))
 
 
 def is_too_long(manifest: Manifest, options: BackupOptions, *, more: int = 0) -> bool:

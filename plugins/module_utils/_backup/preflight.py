@@ -14,7 +14,8 @@ import weakref
 from collections.abc import Iterable
 
 from .._base.notes import Critical, Note
-from .._base.text import count, is_or_are
+from .._base.text import count, duration, is_or_are
+from .._base.times import MAX_SKEW, SECOND
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.metadata import MARKER, has_note
@@ -54,6 +55,8 @@ class Source:
     merged: bool = False
     #: See `fence_of`. `info` has the configuration without it.
     fence: str = ""
+    #: The last recovery point of the earlier backup, if the stream is still as it was then.
+    unchanged_since: str = ""
 
 
 async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, ...]:
@@ -125,6 +128,19 @@ def server_of(js: JetStream, source: Source) -> Json:
     if line.version != Line.of(str(info.get("version"))).version:
         info["version"] = str(line)
     return {key: info.get(key) for key in ("version", "server_name", "cluster", "domain", "fence") if info.get(key)}
+
+
+def clock_notes(infos: Iterable[StreamInfo]) -> tuple[Note, ...]:
+    """A warning if the clock of a stream's leader differs from this host's."""
+    offset = max((info.clock_offset() / SECOND for info in infos), key=abs, default=0.0)
+    if abs(offset) <= MAX_SKEW:
+        return ()
+    direction = "behind" if offset > 0 else "ahead of"
+    text = (
+        f"The backup host's clock is {duration(round(abs(offset)))} {direction} a NATS server's. "
+        "Recovery points use server time, but backup set names and retention use the host's. Synchronize the clocks."
+    )
+    return (Note("clock_skew", text),)
 
 
 def release_line_notes(js: JetStream, infos: Iterable[StreamInfo], critical: Critical) -> tuple[Note, ...]:

@@ -10,12 +10,13 @@ import contextlib
 import dataclasses
 import datetime
 import os
+import time
 import typing as t
 
 from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.threads import Worker, entered, in_thread
-from .._base.times import now
+from .._base.times import format_time, now
 from .._nats.errors import NatsError
 from .._nats.model import Listing, StreamInfo, StreamState
 from .._nats.session import Session
@@ -24,7 +25,7 @@ from .._repository.checks.compare import advised
 from .._repository.checks.recovery import Recovery
 from .._repository.local import merge_log
 from .._repository.local.directory import Staging
-from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of
+from .._repository.local.set_file import Member, SetFile, Timing, Vanished, is_complete, member_of
 from .._repository.local.sets import (
     BackupSet,
     is_set_name,
@@ -36,7 +37,7 @@ from .._repository.manifest import load_manifest
 from .._repository.repository import Repository
 from .._repository.results import StreamResult
 from .._repository.writer import SetWriter
-from .._snapshot.states import traits_of
+from .._snapshot.states import time_ns, traits_of
 from .._store.place import StoreError
 from .account import AccountBackup, AccountOptions
 from .continuity import has_same_history, live_overlap, logged_merges, merged_since
@@ -50,6 +51,8 @@ class SetBackup(AccountBackup):
     `set`: the name of the new set, or of the newest one if nothing has changed. In check mode it is empty if a new set
     would be added.
     """
+
+    _CONTINUOUS = False
 
     def __init__(
         self,
@@ -77,8 +80,9 @@ class SetBackup(AccountBackup):
         self._upload_failure: StoreError | None = None
         self._previous: BackupSet | None = None
         self.set = ""
-        #: When the run began. What it finds unchanged is current up to then.
+        #: When the servers listed the streams. What the run finds unchanged is current up to then.
         self._moment = ""
+        self._streams: t.Sequence[StreamInfo] = ()
         #: Whether the run takes the directory's lock again and again, each time for moments.
         self._brief = False
         #: What the file of the newest set says after the run.
@@ -109,8 +113,14 @@ class SetBackup(AccountBackup):
         self._inherited = {name: one for name, one in inherited.vanished.items() if name not in self._vanished}
         return [*loss_notes(self._inherited), *inherited.notes]
 
+    async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
+        asked = time.time_ns()
+        listing, notes = await super()._look()
+        listed = min((time_ns(info.answered_at) or asked for info in listing.items), default=asked)
+        self._streams, self._moment = listing.items, format_time(listed, 6)
+        return listing, notes
+
     async def _run(self) -> tuple[list[StreamResult], list[Note]]:
-        self._moment = now()
         listing, notes = await self._look()
         await self._require_own_history(listing)
         if self._check:
@@ -183,11 +193,13 @@ class SetBackup(AccountBackup):
         return found
 
     def _choose_mode(self) -> None:
-        if self._options.stream.mode == AS_BEFORE:
+        options, about = self._options.stream, self._previous.about if self._previous else None
+        mode, continuous = options.mode, self._CONTINUOUS or bool(about and about.timing.continuous)
+        if mode == AS_BEFORE:
             paths = (self._place(name) for name, one in self._before().items() if one.digest)
-            began = any(map(self._backups.has_increments, paths))
-            stream = dataclasses.replace(self._options.stream, mode="auto" if began else "full")
-            self._options = dataclasses.replace(self._options, stream=stream)
+            mode = "auto" if continuous or any(map(self._backups.has_increments, paths)) else "full"
+        stream = dataclasses.replace(options, mode=mode, seamless=continuous and mode != "full" and not options.force)
+        self._options = dataclasses.replace(self._options, stream=stream)
 
     def with_increments(self, results: t.Sequence[StreamResult]) -> list[str]:
         """After the run: the streams whose backups in the set have increments. Empty in check mode."""
@@ -291,7 +303,7 @@ class SetBackup(AccountBackup):
         for result in results:
             if result.status == "unchanged" and result.stream in members:
                 members[result.stream] = dataclasses.replace(member_of(result), current_at=moment)
-        consistent = previous.about.consistent or self._proven
+        consistent, timing = previous.about.consistent or self._proven, previous.about.timing
         about = self.about = dataclasses.replace(
             previous.about,
             streams=members,
@@ -299,6 +311,7 @@ class SetBackup(AccountBackup):
             vanished=self._vanished,
             consistent=consistent,
             merging=self._merging,
+            timing=timing._replace(continuous=timing.continuous or self._CONTINUOUS),
         )
         await in_thread(lambda _stop: self._writer.confirm(previous, about))
 
@@ -351,4 +364,12 @@ class SetBackup(AccountBackup):
         about = SetFile(
             session.account, now(), is_complete(members), members, moment, session.account_name, self._vanished
         )
-        return dataclasses.replace(about, consistent=self._proven, merging=self._merging)
+        return dataclasses.replace(about, consistent=self._proven, merging=self._merging, timing=self._timing(members))
+
+    def _timing(self, members: t.Mapping[str, Member]) -> Timing:
+        """A seamless run continues the history of the previous set."""
+        offset = max((info.clock_offset() for info in self._streams), default=0)
+        if not self._options.stream.seamless:
+            return Timing(offset)
+        since = max((one.current_at for one in members.values()), default="") or self._moment
+        return Timing(offset, format_time(self._previous.finished_ns, 6) if self._previous else since, self._CONTINUOUS)

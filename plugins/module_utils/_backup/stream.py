@@ -10,6 +10,7 @@ import dataclasses
 import os
 
 from .._base.directories import lacking_room, remove_path
+from .._base.files import make_directories
 from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.progress import meter
@@ -19,6 +20,7 @@ from .._nats.model import StreamInfo
 from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
+from .._repository.checks.backup import inspect
 from .._repository.errors import (
     InvalidBackupError,
     SnapshotError,
@@ -33,6 +35,7 @@ from .._repository.local.directory import (
 )
 from .._repository.local.previous import DIRECTORIES
 from .._repository.local.stream_directory import directory_of
+from .._repository.manifest import Manifest
 from .._repository.results import StreamResult
 from .._repository.writer import PreviousBackups
 from .options import BackupOptions, check_sizes
@@ -40,6 +43,7 @@ from .plan import Cause, Full, Incremental, Reason, Target, Unchanged, expected_
 from .preflight import (
     Source,
     check_memory,
+    clock_notes,
     lacks_snapshots,
     release_line_notes,
 )
@@ -58,7 +62,7 @@ async def backup_stream(
     info = await session.js.stream_info(stream)
     if not options.reads_memory:
         check_memory(session.js, info)
-    notes = release_line_notes(session.js, [info], options.critical)
+    notes = (*release_line_notes(session.js, [info], options.critical), *clock_notes([info]))
     if check:
         result = await predict_backup(session, info, Target(path, merge_log.of_backup(path)), options)
         return dataclasses.replace(result, warnings=(*result.warnings, *notes))
@@ -143,26 +147,33 @@ async def _increment(
 ) -> StreamResult | str:
     """Back up what is new, and merge a long chain. Returns why a full backup is needed instead, if it is."""
     # A run without increments would spend a tenth of its start on these.
-    from .._repository.local.merge import merge_in_place  # noqa: PLC0415
+    from .._repository.local.merge import Wanted, merge, merge_in_place  # noqa: PLC0415
     from .increment import take_increment  # noqa: PLC0415
 
     source = plan.source
 
+    def is_due(manifest: Manifest | None, more: int) -> bool:
+        long = manifest is not None and previous.can_merge and is_too_long(manifest, options, more=more)
+        return long and not lacking_room(staging.stage, source.info.bytes)  # a long chain is better than none
+
     async def take(js: JetStream) -> StreamResult | str:
         stage = await _cleared(source, staging, writer)
-        return await take_increment(
-            js, source, plan.base, stage, writer, options.config, previous=previous, pool=options.pool
-        )
+        if not (options.seamless and is_due(plan.base.manifest, 1)):
+            return await take_increment(
+                js, source, plan.base, stage, writer, options.config, previous=previous, pool=options.pool
+            )
+        # Merging afterwards would drop the history between the last two recovery points.
+        make_directories(merged := os.path.join(stage, "merged"))
+        await in_thread(lambda stop: merge(Wanted(plan.base.path), merged, stop))
+        result = await take_increment(js, source, inspect(merged, "none"), stage, writer, options.config)
+        await writer.call(lambda: remove_path(merged))
+        return result
 
-    result = await session.run(take)
-    if isinstance(result, str) or result.manifest is None:
-        return result
-    if not (previous.can_merge and is_too_long(result.manifest, options)):
-        return result
-    directory = directory_of(staging.stage, source.info.name)
-    if lacking_room(directory, source.info.bytes):
-        return result  # a long chain is better than none
     try:
+        result = await session.run(take)
+        if isinstance(result, str) or options.seamless or not is_due(result.manifest, 0):
+            return result
+        directory = directory_of(staging.stage, source.info.name)
         return dataclasses.replace(result, manifest=await in_thread(lambda stop: merge_in_place(directory, stop)))
     except InvalidBackupError as exc:
         # Increments do not read what they follow, so the damage can be old. A full backup ends it.

@@ -132,7 +132,7 @@ class _Reader:
                 f"{label}: {value} is interpreted as a sequence number. For a time, use the form 2026-11-22T10:15:00Z."
             )
             self.found.warnings.append(Note("option_ambiguous", text, cause="sequence"))
-        if name == "keep_within" and (warning := values.period(value, label).warning):
+        if name in ("keep_within", "keep_recovery_window") and (warning := values.period(value, label).warning):
             self.found.warnings.append(Note("option_ambiguous", warning, cause="months"))
         return str(value) if is_number(value) else value
 

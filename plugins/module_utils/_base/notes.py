@@ -64,6 +64,7 @@ KINDS: tuple[str, ...] = t.get_args(Kind)
 #: The codes that never count as errors, not even with `critical_warnings: all`.
 Notice = t.Literal[
     "check_not_saved",
+    "clock_skew",
     "consumer_idle",
     "data_lost",
     "declaration_ignored",

@@ -161,3 +161,17 @@ def secrets_in(value: t.Any) -> set[str]:
     if isinstance(value, (list, tuple)):
         return {secret for one in value for secret in secrets_in(one)}
     return set()
+
+
+def time_ranges(ranges: t.Sequence[t.Mapping[str, str]]) -> str:
+    """The last of these ranges, which have `from` and `to`, and the number of the others."""
+    if not ranges:
+        return "none"
+    earlier = f" and {count(len(ranges) - 1, 'earlier range')}" if len(ranges) > 1 else ""
+    return f"{moment(ranges[-1]['from'])} to {moment(ranges[-1]['to'])}{earlier}"
+
+
+def window_change(window: t.Mapping[str, t.Sequence[t.Mapping[str, str]]]) -> str:
+    """The result `recovery_window` of a prune."""
+    before, after = time_ranges(window["before"]), time_ranges(window["after"])
+    return after if before == after else f"{after} (before the prune: {before})"

@@ -16,6 +16,8 @@ from typing import Any
 #: Go's zero time, which servers write for "no message yet".
 ZERO = "0001-01-01T00:00:00Z"
 SECOND = 10**9
+#: Seconds by which the clocks of two hosts may differ without a warning.
+MAX_SKEW = 2.0
 # Python itself takes 99 minutes in an offset, and from 3.14 on the hour 24.
 _CLOCK = r"(?:[01]\d|2[0-3]):[0-5]\d"
 _FORM = re.compile(rf"(\d{{4}}-\d\d-\d\d[T ]{_CLOCK}(?::\d\d)?)(?:\.(\d+))?(Z|[+-]{_CLOCK})", re.ASCII)
@@ -69,6 +71,11 @@ def format_ns(time_ns: int) -> str:
         return format_time(time_ns) if time_ns else ZERO
     except (ValueError, OverflowError, OSError):
         return ZERO
+
+
+def up_to_microsecond(time_ns: int) -> int:
+    """Round a time up, so that programs with less precise times can name it."""
+    return time_ns + -time_ns % 1000
 
 
 def now(digits: int = 6) -> str:

@@ -12,6 +12,7 @@ import dataclasses
 import functools
 import json
 import re
+import time
 import typing as t
 
 from .._base.waiting import retried
@@ -299,8 +300,8 @@ class JetStream:
         if counted is not None:
             info, gone = counted
             return dataclasses.replace(info, state=info.state.replace(deleted=gone.tolist()))
-        request = {"deleted_details": True} if deleted else None
-        info = StreamInfo.parse(await self.call(f"STREAM.INFO.{name}", request, what=f"stream {name}"))
+        request, sent = {"deleted_details": True} if deleted else None, time.monotonic_ns()
+        info = StreamInfo.parse(await self.call(f"STREAM.INFO.{name}", request, what=f"stream {name}"), sent)
         self._created[name] = info.created
         return (
             dataclasses.replace(info, state=info.state.replace(deleted=info.state.deleted or [])) if deleted else info
@@ -326,8 +327,9 @@ class JetStream:
 
     async def streams(self) -> Listing[StreamInfo]:
         """All streams of the account, all pages."""
+        sent = time.monotonic_ns()
         items, missing, offline = await self._pages("STREAM.LIST", "streams", "list streams")
-        return Listing(tuple(StreamInfo.parse(item) for item in items), tuple(missing), offline)
+        return Listing(tuple(StreamInfo.parse(item, sent) for item in items), tuple(missing), offline)
 
     async def consumers(self, stream: str) -> Listing[ConsumerInfo]:
         """All consumers of a stream, all pages."""

@@ -10,7 +10,10 @@ Configurations stay dicts, because release lines have different fields.
 from __future__ import annotations
 
 import dataclasses
+import time
 import typing as t
+
+from .._base.times import format_time, parse_ns
 
 Json = dict[str, t.Any]
 #: With this max_msg_size a stream stores nothing more. It says nothing about the messages that it has.
@@ -99,9 +102,12 @@ class StreamInfo:
     mirror: Json | None = None
     sources: tuple[Json, ...] = ()
     answered_at: str = ""
+    #: When the request was sent and its response was read, in nanoseconds on the monotonic clock.
+    exchange: tuple[int, int] | None = dataclasses.field(default=None, compare=False, repr=False)
 
     @classmethod
-    def parse(cls, raw: Json) -> StreamInfo:
+    def parse(cls, raw: Json, sent: int | None = None) -> StreamInfo:
+        read = time.monotonic_ns()
         return cls(
             config=raw["config"],
             state=StreamState(raw.get("state") or {}),
@@ -110,7 +116,20 @@ class StreamInfo:
             mirror=raw.get("mirror"),
             sources=tuple(raw.get("sources") or ()),
             answered_at=str(raw.get("ts") or ""),
+            exchange=(sent or read, read),
         )
+
+    def clock_offset(self) -> int:
+        """Nanoseconds that the clock of its leader is now ahead of this host's: the least that the response proves."""
+        if not (self.answered_at and self.exchange):
+            return 0
+        (sent, read), before = self.exchange, time.monotonic_ns()
+        ahead = parse_ns(self.answered_at) - time.time_ns()
+        return max(ahead + before - read, min(0, ahead + time.monotonic_ns() - sent))
+
+    def server_now(self) -> str:
+        """The present time on the clock that gives its messages their timestamps."""
+        return format_time(self.clock_offset() + time.time_ns(), 6)
 
     def is_same(self, other: StreamInfo) -> bool:
         """Whether both show one stream, and not two that had the same name.

@@ -87,6 +87,8 @@ class RestoreResult:
     ends_at: int | None = None
     cause: SkipCause | None = None
     merge: Json | None = None
+    #: The time that a point-in-time restore has reached.
+    recovery_point: str = ""
 
     @property
     def changed(self) -> bool:
@@ -174,6 +176,7 @@ def restore_json(result: RestoreResult) -> Json:
         "last_seq": result.state.last_seq,
         "consumers": result.consumers,
         "consumers_created": list(result.consumers_created),
+        **({"recovery_point": result.recovery_point} if result.recovery_point else {}),
     }
     if result.reason:
         answer["reason"] = result.reason

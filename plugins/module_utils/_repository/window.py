@@ -8,11 +8,15 @@ from __future__ import annotations
 
 import typing as t
 
+from .._base.notes import Note
 from .._base.times import format_time
 from .._nats.model import Json
 from .local.set_file import Member
 from .local.sets import BackupSet, in_ns
 from .manifest import Manifest
+
+#: The causes of the warning `older_backup`.
+FAILED, CHAIN_ENDED, HISTORY_MISSING = "later_backups_failed", "chain_ended", "history_missing"
 
 
 class Span(t.NamedTuple):
@@ -28,19 +32,42 @@ class Span(t.NamedTuple):
 
     def dump(self) -> Json:
         """The range as results have it."""
-        return {"from": _text(self.first), "to": _text(self.last)}
+        return {"from": time_text(self.first), "to": time_text(self.last)}
 
 
-def _text(time_ns: int) -> str:
-    # A rounded end could lie outside of its range.
+def time_text(time_ns: int) -> str:
+    """A time in results. It is not rounded, because it could then lie outside of its range."""
     return format_time(time_ns, 9 if time_ns % 1000 else 6)
 
 
 def span_of(manifest: Manifest, member: Member | None = None) -> Span:
     """The times that a backup restores. It lasts for as long as its set's `member` found the stream unchanged."""
-    last = max(manifest.recovery_ns, in_ns(member.current_at) if member and member.current_at else 0)
+    # Before 1.3.0, only the recovery points of a chain had server time. They reveal a host whose clock was fast.
+    fast = max(0, in_ns(manifest.started_at) - manifest.recovery_ns)
+    last = max(manifest.recovery_ns, in_ns(member.current_at) - fast if member and member.current_at else 0)
     exact = manifest.chain is None or manifest.config.get("retention", "limits") == "limits"
-    return Span(min(in_ns(manifest.since), last), last, exact)
+    return Span(min(in_ns(manifest.since) - fast, last), last, exact)
+
+
+class Behind(t.NamedTuple):
+    """A stream whose backup is older than the user has asked for. `reached`: its time; empty if there is none."""
+
+    reached: str = ""
+    cause: str = HISTORY_MISSING
+    reason: str = ""
+
+    def warning(self, stream: str, subject: str = "") -> Note:
+        """`subject`: what the message calls the stream."""
+        text = f"its backup is from {self.reached or 'an earlier backup set'}"
+        if self.cause == FAILED:
+            text += f", and was carried over because later backups failed: {self.reason}"
+        elif self.cause == CHAIN_ENDED:
+            text += ", when its backup chain ended. Later messages are in the next full backup."
+        elif self.reached:
+            text += ". No backup covers the requested time, so any changes in between are missing."
+        else:
+            text = "its first usable backup is from after the requested time, so it is left out."
+        return Note("older_backup", f"{subject or f'stream {stream}'}: {text}", cause=self.cause, stream=stream)
 
 
 def joined(spans: t.Iterable[Span]) -> list[Span]:

@@ -25,16 +25,15 @@ from .._nats.stream_shapes import wrong_in_config
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.files import read_backup_json
 from .._repository.errors import InvalidBackupError, PathError, RestoreError
-from .._repository.local.as_of import older_backup
 from .._repository.local.chain import chained, without_later_damage
 from .._repository.local.damage import REASON, left_empty
 from .._repository.local.directory import has_increments, looks_like_backup
 from .._repository.local.repository import DirectoryRepository
-from .._repository.local.set_file import Member as SetMember
 from .._repository.local.set_file import SetFile, load
 from .._repository.local.wrong_path import no_account
 from .._repository.results import RestoreResult, SkipCause
 from .._repository.selection import Selector
+from .._repository.window import FAILED, Behind
 from .._snapshot.errors import FormatError
 from .downloads import Downloads
 from .errors import no_backup_there
@@ -47,6 +46,7 @@ from .origins.wait import not_checked, wait_for_names
 from .plan import look_at_target
 from .preflight.capacity import all_fit
 from .preflight.orphans import orphans_at_risk
+from .recovery_point import ends_before, with_recovery_point
 from .selective import why_rewrite
 from .stream import restore_stream
 
@@ -67,7 +67,7 @@ class AccountRestore:
         self._downloads = options.downloads or Downloads(options.stream.repository or DirectoryRepository(path))
         self._address = self._downloads.address_of
         self._stop = False
-        self._carried: dict[str, SetMember] = {}
+        self.behind: dict[str, Behind] = {}
         #: What streams and exclude choose among the backups, once `run` has looked.
         self.selector = Selector((), options.streams, options.exclude)
         self._sizes: dict[str, int] = {}
@@ -80,7 +80,7 @@ class AccountRestore:
         Raises errors of the whole run. The failure of a stream is in its result.
         """
         found = await in_thread(lambda _stop: find_members(self._path, self._options, self._downloads))
-        members, results, self._carried = found.members, found.results, found.carried
+        members, results, self.behind = found.members, found.results, dict(found.behind)
         self.selector = found.selector
         target = await with_hubs(self._session.js, await look_at_target(self._session.js))
         also = sourced(member.config for member in members)
@@ -159,12 +159,10 @@ class AccountRestore:
         ]
 
     def _with_age(self, result: RestoreResult) -> RestoreResult:
-        """The result, with a warning if the backup is older than the others."""
-        member = self._carried.get(os.path.basename(result.path))
-        if member is None or result.status in ("skipped", "failed"):
-            return result
-        note = older_backup(f"stream {result.stream}", result.stream, member)
-        return dataclasses.replace(result, warnings=(*result.warnings, note))
+        """The result with the time that it has reached, and a warning if that is too early."""
+        behind = self.behind.get(os.path.basename(result.path))
+        times = self._options.until_ns, self._options.stream.selection.until_ns
+        return with_recovery_point(result, min(filter(None, times), default=None), behind)
 
     def _parallel(self) -> int:
         js = self._session.js
@@ -192,6 +190,8 @@ class AccountRestore:
                 await stack.enter_async_context(self._downloads.fetched(member.path, self._parallel()))
             backup = backup or await self._inspect(member)
             options = self._options.of(member.name, increments=chained(backup))
+            if self._options.until_ns is None and (behind := ends_before(backup, options.selection.until_ns)):
+                self.behind.setdefault(member.name, behind)
             return await restore_stream(self._session, backup, options, check=self._check, slot=slots, target=target)
 
     def _without_data(self, member: Member, target: Target) -> Backup | None:
@@ -234,8 +234,8 @@ class AccountRestoreOptions:
     """Which streams to restore, and how many at once. `parallel` 0: as many as this server version can do.
 
     `held`: backups of later sets that show the moment `until_ns`, by stream. They replace those of the set.
-    `only_held`: the set is later than the moment, so its other backups are left out. `carried`: those of `held`
-    that end before the moment, because later backups failed. `downloads`: if several runs share the disk.
+    `only_held`: the set is later than the moment, so its other backups are left out. `behind`: the streams
+    whose backups do not reach the moment. `downloads`: if several runs share the disk.
     `on_conflict_streams`: if set, other streams fail on a conflict.
     """
 
@@ -248,7 +248,7 @@ class AccountRestoreOptions:
     held: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
     until_ns: int | None = None
     only_held: bool = False
-    carried: t.Mapping[str, SetMember] = dataclasses.field(default_factory=dict)
+    behind: t.Mapping[str, Behind] = dataclasses.field(default_factory=dict)
     downloads: Downloads | None = None
     on_conflict_streams: frozenset[str] | None = None
 
@@ -265,11 +265,11 @@ class AccountRestoreOptions:
 
 @dataclasses.dataclass(frozen=True)
 class Found:
-    """`results`: of streams that are left out. `carried`: streams whose backup is older than the set."""
+    """`results`: of streams that are left out. `behind`: streams whose backup is older than the set or the time."""
 
     members: list[Member]
     results: list[RestoreResult]
-    carried: dict[str, SetMember]
+    behind: t.Mapping[str, Behind]
     selector: Selector
 
 
@@ -286,7 +286,9 @@ def find_members(path: str, options: AccountRestoreOptions, downloads: Downloads
     described = load(path)
     held = options.held
     known = described.streams if described else {}
-    carried = {name: one for name, one in known.items() if one.status == "carried" and name not in held}
+    carried = {
+        name: Behind(one.current_at, FAILED, one.reason) for name, one in known.items() if one.status == "carried"
+    }
     listed = {name: os.path.join(path, name) for name, one in known.items() if one.digest and not options.only_held}
     there = {name: os.path.join(path, name) for name in names_in(path) if not name.startswith(".")}
     places = {**listed, **{name: place for name, place in there.items() if is_dir(place)}, **held}
@@ -306,7 +308,7 @@ def find_members(path: str, options: AccountRestoreOptions, downloads: Downloads
     results += _absent(address, selector, {m.name for m in members} | {r.stream for r in results}, described)
     if not members and not results:
         raise no_backup_there(path, address, described)
-    return Found(members, results, {**carried, **options.carried}, selector)
+    return Found(members, results, carried if options.until_ns is None else options.behind, selector)
 
 
 def _described_in(directory: str) -> tuple[Json, int]:

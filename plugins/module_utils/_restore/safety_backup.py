@@ -276,7 +276,7 @@ class ReplacedStream:
             refused = False
             if accepts_publishers(now.config):
                 self.held, self._bypassed = True, self._bypassed or (self.held and self.reservation.made)
-                refused = not await take_subjects(js, now, self._merging_set())
+                refused = not await take_subjects(js, now, self._merging_set(now))
             if may_reserve:
                 await self.reservation.make(js, now.config, new)
             if self.reservation.made or ((now := await self._find(js)) and not accepts_publishers(now.config)):
@@ -290,7 +290,7 @@ class ReplacedStream:
             lifted = True
         return now
 
-    def _merging_set(self) -> str:
+    def _merging_set(self, _info: StreamInfo, /) -> str:
         """The value of `MERGING_SET` for the fence."""
         return ""
 

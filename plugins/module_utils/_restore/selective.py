@@ -34,6 +34,7 @@ from .errors import require_selected
 from .job import RestoreJob
 from .model import RestoreOptions, wanted_config
 from .preflight.checks import check_storage, supported_config
+from .recovery_point import complete_until
 from .renamed_bucket import Renaming, renaming_of, require_fit
 
 if t.TYPE_CHECKING:
@@ -140,6 +141,7 @@ class Part:
             result,
             selected=None if self.job.options.selection.everything and chained(whole) else selected,
             unmatched=rewritten.unmatched,
+            recovery_point=complete_until(t.cast("ChainSnapshot", self.archive), lies) if lies else "",
             warnings=(
                 *result.warnings,
                 *(

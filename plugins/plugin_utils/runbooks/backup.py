@@ -18,6 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
     listing,
     moment,
     size,
+    window_change,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
@@ -58,7 +59,7 @@ if t.TYPE_CHECKING:
 
 #: What the details take from the result of an account, unless it is empty.
 _OF_SET = ("vanished", "with_increments", "consistent")
-_COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
+_RULES = ("last", "hourly", "daily", "weekly", "monthly", "yearly", "days", "within", "recovery_window")
 # The next run may well succeed after these errors.
 _PASSING = (None, "store_unreachable", "store_failed", "locked", "lock_lost", "interrupted")
 
@@ -226,19 +227,19 @@ def check_keep(keep: object, name: str) -> str:
     """What the retention rules keep, in words. Raises InputError for rules that do not exist, and for wrong numbers."""
     if not isinstance(keep, t.Mapping):
         raise InputError(f"{name} is {keep!r}; it must be a dictionary, such as {{daily: 7, weekly: 4}}.")
-    odd = sorted(set(keep) - {*_COUNTS, "days", "within"})
+    odd = sorted(set(keep) - set(_RULES))
     if odd:
-        raise InputError(f"{name} does not support {listing(odd)}. Valid fields: {', '.join(_COUNTS)}, days, within.")
+        raise InputError(f"{name} does not support {listing(odd)}. Valid fields: {', '.join(_RULES)}.")
     for field in keep:
         least = 0 if field == "days" else 1
         value = str(keep[field])
-        if field == "within":
-            values.period(value, f"{name}.within")
+        if field in ("within", "recovery_window"):
+            values.period(value, f"{name}.{field}")
         elif field == "days" and value[:1].isdigit() and value[-1].isalpha():
             values.duration(value, f"{name}.days")
         elif not value.replace(".", "", field == "days").isdigit() or float(value) < least:
             raise InputError(f"{name}.{field} is {keep[field]!r}; it must be a number, {least} or more.")
-    words = [f"{field} {keep[field]}" for field in (*_COUNTS, "days", "within") if field in keep]
+    words = [f"{field} {keep[field]}" for field in _RULES if field in keep]
     return ", ".join(words) or "keep all"
 
 
@@ -460,7 +461,7 @@ def _draft(facts: Facts) -> Draft:
             bad.append(f"{name}: cannot prune old backup sets: {sentence_of(pruned)}")
         elif pruned.get("removed"):
             status = "would remove" if check else "removed"
-            results.append(result_entry("remove old sets", name, status, ", ".join(pruned["removed"]), pruned))
+            results.append(result_entry("remove old sets", name, status, _removed(pruned), pruned))
     astray = _stray_streams(facts) if facts.get("runs") else []
     results += [result_entry("back up", one["name"], "failed", one["detail"]) for _account, one in astray]
     sent = facts.get("copies") or ()
@@ -683,8 +684,13 @@ def _old_copy_results(old: t.Iterable[PruneRun], *, check: bool) -> list[ResultE
             steps.append(result_entry("remove old copies", one["place"], "failed", sentence_of(result), result))
         elif result.get("removed"):
             status = "would remove" if check else "removed"
-            steps.append(result_entry("remove old copies", one["place"], status, ", ".join(result["removed"]), result))
+            steps.append(result_entry("remove old copies", one["place"], status, _removed(result), result))
     return steps
+
+
+def _removed(pruned: Prune) -> str:
+    sets, window = ", ".join(pruned["removed"]), pruned.get("recovery_window") or {}
+    return f"{sets}; recovery window: {window_change(window)}" if window.get("before") else sets
 
 
 def _kept_for(account: str, pruned: Prune) -> list[str]:

@@ -99,7 +99,8 @@ argument_specs:
           - >-
             Retention rules. C(last) keeps that number of backup sets. C(hourly), C(daily), C(weekly), C(monthly) and
             C(yearly) keep one set per period, for that number of periods. C(days) and C(within) (such as C(1y6mo)) keep
-            all sets in that time span.
+            all sets in that time span. C(recovery_window) keeps every recovery point in that time span; for continuous
+            backups, the default is up to 7 days.
           - A set is kept if any rule matches it. Without rules, all sets are kept.
           - See M(natsops.jetstream.jetstream_backup_prune) for details, and for the sets that are never pruned.
         type: dict

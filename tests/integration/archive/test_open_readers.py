@@ -37,7 +37,7 @@ class Intervals:
     def take(self) -> None:
         """One interval."""
         infos = self.run(self.js.streams()).items
-        self.run(self.pool.listed(infos, ""))
+        self.run(self.pool.listed(infos))
         for info in infos:
             (before, base), tail = self.backups[info.name], []
             head = self.run(read_tail(self.js, info, before, tail.extend, consumers=False, pool=self.pool))

@@ -350,7 +350,9 @@ def test_a_moment_does_not_hide_a_later_backup_that_cannot_be_read(tmp_path: Pat
         (later / name / "manifest.json").write_text("{")
     found = as_of(sets_of(str(tmp_path)), str(tmp_path), DAYS[1])
     assert (found.chosen and found.chosen.name, found.held) == (DAYS[0], {})
-    assert {name: one.reason for name, one in found.carried.items()} == {"A": Mentions("manifest", DAYS[2])}
+    assert {name: one.reason for name, one in found.behind.items() if one.reason} == {
+        "A": Mentions("manifest", DAYS[2])
+    }
 
 
 def test_no_backup_reaches_back_before_its_beginning(tmp_path: Path) -> None:

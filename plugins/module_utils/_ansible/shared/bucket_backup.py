@@ -20,12 +20,12 @@ from ..._nats.kv import stream_of
 from ..._nats.model import Json
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import PathError, RestoreError
-from ..._repository.local.as_of import older_backup
 from ..._repository.local.chain import without_later_damage
 from ..._repository.local.directory import looks_like_backup, normal_path
 from ..._repository.local.sets import held_backup, holds_sets
 from ..._repository.local.wrong_path import account_path
 from ..._repository.repository import Repository, store_errors
+from ..._repository.window import HISTORY_MISSING
 from ..._restore.account import AccountRestoreOptions, find_members
 from ..._restore.downloads import Downloads
 from ..._restore.keys.plan import KeyOptions
@@ -106,8 +106,10 @@ def _member(
         # This module has no option stale. The directory of the stream does the same.
         text = result.reason.replace("Set stale to restore it", f"Set path to {result.path} to use it")
         raise RestoreError(text, error=getattr(result.failure, "error", "nothing_restored"))
-    old = found.carried.get(stream_of(bucket))
-    return found.members[0].path, (older_backup(f"bucket {bucket}", stream_of(bucket), old),) if old else ()
+    old = found.behind.get(stream_of(bucket))
+    # The live bucket and the next backup can have the missing history. The restore warns unless they do.
+    warnings = (old.warning(stream_of(bucket), f"bucket {bucket}"),) if old and old.cause != HISTORY_MISSING else ()
+    return found.members[0].path, warnings
 
 
 async def _read(repository: Repository, path: str, options: KeyOptions, read: Read, *, by_set: bool) -> None:

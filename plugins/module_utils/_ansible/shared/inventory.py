@@ -402,7 +402,7 @@ def _different_backups(history: History, since: float) -> dict[str, list[str]]:
     """For each stream the paths of the sets with its backups, the newest first. A shared backup counts once."""
     found: dict[str, list[str]] = {}
     digests: dict[str, str] = {}
-    for one in (one for one in reversed(history.sets) if parse_ns(one.finished_at) >= since * 1e9):
+    for one in (one for one in reversed(history.sets) if one.finished_ns >= since * 1e9):
         for stream, member in one.streams.items():
             if member.digest and member.digest != digests.get(stream):
                 digests[stream] = member.digest

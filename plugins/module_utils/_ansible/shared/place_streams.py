@@ -10,7 +10,6 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.paths import account_of
-from ..._base.times import parse_ns
 from ..._cluster.picture.inventory import KnownBackup
 from ..._repository.errors import BackupError
 from ..._repository.local.merge_log import MergeLogs, Merges
@@ -66,5 +65,5 @@ class StoredHistory(History):
         return self._backup(name, stream, self.logs.merges(stream))
 
     def backups(self, stream: str, since: float) -> t.Iterator[KnownBackup]:
-        later = (one.name for one in reversed(self._heads) if parse_ns(one.finished_at) >= since * 1e9)
+        later = (one.name for one in reversed(self._heads) if one.timing.on_server(one.finished_at) >= since * 1e9)
         return filter(None, (self._backup(name, stream) for name in later))

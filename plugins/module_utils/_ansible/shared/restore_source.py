@@ -59,7 +59,7 @@ class AccountSource(t.NamedTuple):
         chosen = (moment.chosen or moment.later) if moment else repository.open_set(self.set, ())
         if moment:
             options = dataclasses.replace(
-                options, held=moment.held, until_ns=moment.time_ns, only_held=not moment.chosen, carried=moment.carried
+                options, held=moment.held, until_ns=moment.time_ns, only_held=not moment.chosen, behind=moment.behind
             )
         names = {*options.held, *(name for name, one in chosen.streams.items() if one.digest and not options.only_held)}
         selector = Selector(names, options.streams, options.exclude)

@@ -14,7 +14,6 @@ import zlib
 
 from ..._base.notes import Note
 from ..._base.threads import Worker, in_thread
-from ..._base.times import now
 from ..._nats.model import ConsumerInfo, Listing, StreamInfo
 from ..._nats.session import Session
 from ..._repository.checks.compare import MARKER
@@ -49,6 +48,8 @@ _GROUPS = 32
 class Interval(SetBackup):
     """One backup of an account in a row of many. `writer`, `known` and `pool` go from one to the next."""
 
+    _CONTINUOUS = True
+
     def __init__(
         self,
         session: Session,
@@ -70,12 +71,14 @@ class Interval(SetBackup):
         self._results: dict[str, StreamResult] = {}
         self._postponed: set[str] = set()
         self._rests: dict[str, float] = {}
+        self._renewed, known.ended = known.ended, set()
 
     async def run(self) -> tuple[list[StreamResult], list[Note]]:
         """Back up what has changed. Returns the results of all streams, and warnings."""
         results, notes = await super().run()
         known = self._known
-        known.set = self.set
+        # A renewal follows without a pause, so one must not cause the next.
+        known.set, known.ended = self.set, set() if self._renewed else self._ended_chains()
         for result in results:
             self._remember(result)
         for name in set(known.tracks) - {result.stream for result in results}:
@@ -94,16 +97,17 @@ class Interval(SetBackup):
         elif result.changed:
             track.messages += track.ahead(manifest.state)
         if result.changed:
-            track.seen = (manifest.created, manifest.config, manifest.state)
+            ended = result.stream in self._known.ended  # then it must not pass for idle
+            track.seen = None if ended else (manifest.created, manifest.config, manifest.state)
         track.manifest, track.last_seq, track.trouble = manifest, manifest.state.last_seq, ""
         track.full_reason = result.full_reason or track.full_reason
         if result.stream not in self._postponed:
             track.current, track.behind = self.listed, 0
 
     async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
-        self.listed, self._moment = time.monotonic(), now()
+        self.listed = time.monotonic()
         listing, notes = await super()._look()
-        await self._pool.listed(listing.items, self._moment)
+        await self._pool.listed(listing.items)
         self._same = self._writer.unchanged and self._known.newest is not None
         if not self._same:
             self._known.forget()
@@ -126,7 +130,8 @@ class Interval(SetBackup):
     def _options_for(self, info: StreamInfo) -> BackupOptions:
         # A stream that is taken again needs the latest possible moment.
         pool = None if self._order and info.name in self._order.rounds.taken else self._pool
-        return dataclasses.replace(super()._options_for(info), chain_share=self._chain_share(info.name), pool=pool)
+        share, renew = self._chain_share(info.name), info.name in self._renewed
+        return dataclasses.replace(super()._options_for(info), chain_share=share, renew=renew, pool=pool)
 
     def _chain_share(self, stream: str) -> float:
         # The set before each merge stays, so chains that can be merged end together.
@@ -134,16 +139,21 @@ class Interval(SetBackup):
 
     def has_ended_a_chain(self) -> bool:
         """After the run: whether a stream has got its last increment before a full backup."""
+        return bool(self._known.ended)
+
+    def _ended_chains(self) -> set[str]:
         options = functools.cache(lambda share: dataclasses.replace(self._options.stream, chain_share=share))
-        return any(
-            ends_chain(one.manifest, options(self._chain_share(name)), self._backups)
+        return {
+            name
             for name, one in self._results.items()
-            if one.changed and one.manifest
-        )
+            if one.changed
+            and one.manifest
+            and ends_chain(one.manifest, options(self._chain_share(name)), self._backups)
+        }
 
     async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
-        moment, listing = now(), await super()._list_again(staging)
-        await self._pool.listed(listing.items, moment)
+        listing = await super()._list_again(staging)
+        await self._pool.listed(listing.items)
         return await self._without_kept(listing)
 
     async def _without_kept(self, listing: Listing[StreamInfo]) -> Listing[StreamInfo]:
@@ -283,7 +293,11 @@ class Interval(SetBackup):
         before = self._previous.about if self._previous else None
         replaces = before.replaces if before else ""
         if before and replaces and all(self._has_all(stream, was, members) for stream, was in before.streams.items()):
-            return dataclasses.replace(about, replaces=replaces)
+            return dataclasses.replace(
+                about, replaces=replaces, timing=about.timing._replace(since=before.timing.since)
+            )
+        if before and before.streams.keys() - members.keys():
+            return about  # no set replaces it: it shows since when a stream is gone
         return dataclasses.replace(about, replaces=name)
 
     def _has_all(self, stream: str, was: Member, members: t.Mapping[str, Member]) -> bool:

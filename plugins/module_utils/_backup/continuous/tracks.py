@@ -88,6 +88,8 @@ class Known:
         self.tracks: dict[str, Track] = {}
         #: Since when a stream is gone or lacks messages that the archive has.
         self.missing: dict[str, float] = {}
+        #: The streams whose chains the last interval has ended.
+        self.ended: set[str] = set()
 
     def track(self, name: str) -> Track:
         """What is known of a stream."""

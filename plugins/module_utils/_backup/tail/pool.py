@@ -55,8 +55,6 @@ class ReaderPool:
         self._parked: dict[str, Parked] = {}
         self._buffer = Buffer(_BUFFER)
         self._closing: asyncio.Future[None] | None = None
-        #: When the newest list of streams was requested, RFC 3339.
-        self.listed_at = ""
         js.connection.watch(self._on_connection)
 
     def _on_connection(self, _error: NatsError) -> None:
@@ -87,9 +85,9 @@ class ReaderPool:
         self._parked[head.info.name] = Parked(reader, intake, head.info, time.monotonic())
         return True
 
-    async def listed(self, infos: t.Iterable[StreamInfo], at: str) -> None:
+    async def listed(self, infos: t.Iterable[StreamInfo]) -> None:
         """Note a new list. Closes the readers of streams that are idle or gone, or may have become queues."""
-        self.listed_at, oldest = at, time.monotonic() - _IDLE
+        oldest = time.monotonic() - _IDLE
         ordinary = {info.name for info in infos if not is_queue(info.config)}
         for name in [name for name, one in self._parked.items() if name not in ordinary or one.since < oldest]:
             await self._drop(name)

@@ -11,6 +11,7 @@ import shlex
 import typing as t
 
 from ..._base import text
+from ..._base.times import MAX_SKEW
 from ..._nats.release_lines import Line
 from ..._snapshot.states import Key
 from .. import commands
@@ -228,7 +229,7 @@ def _server(server: Server) -> Found:
         )
         remedy = "Check again with a longer request_timeout. If this persists, read the server log."
         yield Finding("streams_not_listed", WARNING, (server.label,), detail, remedy)
-    if abs(server.clock_skew) > 2.0:
+    if abs(server.clock_skew) > MAX_SKEW:
         detail = f"The server clock differs by {server.clock_skew:+.1f} s from the host running this check."
         yield Finding("clock_skew", WARNING, (server.label,), detail, "Synchronize the clocks (NTP, chrony).")
     if int(server.usage.get("ha_assets") or 0) > 1000:

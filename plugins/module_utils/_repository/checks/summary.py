@@ -11,7 +11,7 @@ import os
 import typing as t
 
 from ..._base.paths import account_of
-from ..._base.times import with_both_names
+from ..._base.times import SECOND, with_both_names
 from ..._nats.model import Json
 from ..._snapshot.report import ERROR
 from ..local.set_file import Member
@@ -108,6 +108,7 @@ def set_json(account: str, one: BackupSet, first: bool, pin: Pin | None, *, stre
     about = one.about
     answer.update(
         consistent=about.consistent,
+        clock_offset=about.timing.clock_offset / SECOND,
         finished_at=about.finished_at,
         account_id=about.account,
         account_name=about.account_name or about.account,

@@ -12,23 +12,22 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import datetime
+import itertools
 import os
 import typing as t
 
-from ..._base.files import UnreadableError
 from ..._base.locks import hold
-from ..._base.notes import Note
 from ..._base.times import parse_ns
 from ..._nats.model import Json
-from ..._snapshot.errors import FormatError
+from ..._snapshot.states import time_ns
 from ..errors import InvalidBackupError, PathError
-from ..manifest import Manifest, load_manifest, tails_of
+from ..manifest import Manifest, load_manifest
+from ..window import CHAIN_ENDED, FAILED, HISTORY_MISSING, Behind, span_of, time_text
 from .set_file import Member
-from .sets import BackupSet, choose, in_ns, parse_moment
+from .sets import BackupSet, choose, in_ns
 
-# The status of a member of `AsOf.carried` whose chain has ended. No file has it.
-_CHAIN_ENDED = "chain_ended"
+#: Reads the manifests of some streams in a set. It leaves out those that are damaged.
+Manifests = t.Callable[[BackupSet, t.AbstractSet[str]], t.Mapping[str, Manifest]]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,15 +35,15 @@ class AsOf:
     """`chosen`: the newest set from before the moment; `None` if there is none.
 
     `later`: the first set after it, or the newest one. `held`: for streams whose backups in later sets show the
-    moment, the directories of these backups. `time_ns`: the moment in nanoseconds since 1970. `carried`: streams
-    whose backups end before the moment, because later ones failed or cannot be read, or their chain has ended.
+    moment, the directories of these backups. `time_ns`: the moment in nanoseconds since 1970. `behind`: the streams
+    whose backups do not reach it.
     """
 
     time_ns: int
     chosen: BackupSet | None
     later: BackupSet
     held: dict[str, str]
-    carried: dict[str, Member]
+    behind: dict[str, Behind]
 
 
 def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
@@ -68,135 +67,109 @@ def backups_at(
     fetch: t.Callable[[BackupSet, t.AbstractSet[str]], None] = lambda _set, _streams: None,
 ) -> AsOf | None:
     """The same, given the sets around the moment; `None` if nothing reaches back to it. `fetch` provides manifests."""
-    moment, unread, seen = parse_moment(before), dict[str, BackupSet](), []
-    successors: dict[str, Manifest] = {}
 
     def manifests(one: BackupSet, names: t.AbstractSet[str]) -> dict[str, Manifest]:
-        seen.append(one)
         fetch(one, names)
-        read = _manifests(one, names, unread)
-        successors.update((name, manifest) for name, manifest in read.items() if begins_at(manifest) > moment)
-        return read
+        found = {}
+        for name in names:
+            with contextlib.suppress(InvalidBackupError):
+                found[name] = load_manifest(os.path.join(one.path, name))
+        return {name: manifest for name, manifest in found.items() if manifest}
 
-    found = held_backups(chosen, later, moment, manifests, ends_at)
-    if not (chosen or found):
+    search = Search(chosen, later, in_ns(before), manifests)
+    held = search.held()
+    if not (chosen or held):
         return None
-    for place in {one.path for one in found.values()}:
-        hold(place)
-    members = {name: one.streams[name] for name, one in found.items()}
-    carried = {name: one for name, one in members.items() if one.status == "carried" and not _current(one, moment)}
-    for name, damaged in unread.items():
-        taken = found.get(name, chosen)
-        member = taken.streams.get(name) if taken and taken.name < damaged.name else None
-        if member is not None and member.digest != damaged.streams[name].digest:
-            carried[name] = dataclasses.replace(
-                member, reason=f"its manifest in backup set {damaged.name} cannot be read"
-            )
-    if chosen:
-        fetch(chosen, successors.keys() - found.keys())
-    for name, successor in successors.items():
-        if (taken := found.get(name, chosen)) and _has_gap(taken, name, successor, moment):
-            carried.setdefault(name, dataclasses.replace(taken.streams[name], status=_CHAIN_ENDED))
-    return AsOf(
-        in_ns(before),
-        chosen,
-        seen[0] if seen else t.cast("BackupSet", chosen),
-        {name: os.path.join(one.path, name) for name, one in found.items()},
-        carried,
-    )
+    for path in {one.path for one in held.values()}:
+        hold(path)
+    paths = {name: os.path.join(one.path, name) for name, one in held.items()}
+    return AsOf(in_ns(before), chosen, search.next_set or t.cast("BackupSet", chosen), paths, search.behind())
 
 
-def _has_gap(one: BackupSet, stream: str, successor: Manifest, moment: datetime.datetime) -> bool:
-    """Whether a chain ends before the moment, and the stream got messages before its next full backup."""
-    member = one.streams.get(stream)
-    if member is None or member.status != "current" or _current(member, moment):
-        return False
-    last = _manifests(one, {stream}, {}).get(stream)
-    reached = successor.chain["after"] if successor.chain else successor.state.last_seq
-    return bool(last and last.chain and last.created == successor.created and last.state.last_seq < reached)
+class _Candidate(t.NamedTuple):
+    """A backup that begins before the time. `member`: its entry in the last set that shares it."""
+
+    set: BackupSet
+    manifest: Manifest
+    member: Member
+
+    @property
+    def last(self) -> int:
+        return span_of(self.manifest, self.member).last
 
 
-def older_backup(subject: str, stream: str, member: Member) -> Note:
-    """The warning for a backup that is older than the user has asked for. `subject`: names the stream or bucket."""
-    cause, why = "later_backups_failed", f"and was carried over because later backups failed: {member.reason}"
-    if member.status == _CHAIN_ENDED:
-        cause, why = _CHAIN_ENDED, "when its backup chain ended. Later messages are in the next full backup."
-    text = f"{subject}: its backup is from {member.current_at or 'an earlier backup set'}, {why}"
-    return Note("older_backup", text, cause=cause, stream=stream)
+class Search:
+    """For each stream, finds the first backup that reaches a time, or else the last one from before it.
 
-
-def begins_at(manifest: Manifest) -> datetime.datetime:
-    """The first moment that a backup can show."""
-    return parse_moment(manifest.chain["since"] if manifest.chain else manifest.started_at)
-
-
-def ends_at(path: str, manifest: Manifest) -> datetime.datetime:
-    """The last moment that a backup can show."""
-    from ..._snapshot.increments.reader import last_moment  # noqa: PLC0415  few runs need it, and it loads slowly
-
-    ended = parse_moment(manifest.started_at)
-    if manifest.chain is None:
-        return ended
-    try:
-        newest = last_moment(os.path.join(path, tails_of(manifest)[-1]), manifest.chain["last_at"])
-    except UnreadableError:
-        raise
-    except (FormatError, OSError, IndexError):
-        return ended  # a check names the damage, and earlier moments may be intact
-    return datetime.datetime.fromtimestamp(newest.time_ns / 1e9, datetime.timezone.utc)
-
-
-def held_backups(
-    chosen: BackupSet | None,
-    later: t.Iterable[BackupSet],
-    moment: datetime.datetime,
-    manifests: t.Callable[[BackupSet, t.AbstractSet[str]], t.Mapping[str, Manifest]],
-    ends: t.Callable[[str, Manifest], datetime.datetime],
-) -> dict[str, BackupSet]:
-    """For each stream, the later set that shows the moment better than the set `chosen` from before it.
-
-    That is the first backup that reaches the moment, or else the last one from before it. `later`: the oldest first.
-    `manifests` reads those of some streams. `ends`: as `ends_at`.
+    `chosen`: the newest set from before the time. `later`: the others, the oldest first; few of them are read.
     """
-    known = {name: member.digest for name, member in chosen.streams.items()} if chosen else {}
-    if chosen and chosen.complete and known and all(_current(one, moment) for one in chosen.streams.values()):
-        return {}  # Nothing had changed by then, so damage in later sets does not matter.
-    held: dict[str, BackupSet] = {}
-    settled: set[str] = set()
-    for one in later:
-        members = dict(one.streams.items())
-        unsettled = {name for name in members.keys() - settled if members[name].status in ("current", "carried")}
-        for name, manifest in manifests(one, unsettled).items():
-            if begins_at(manifest) > moment:
-                settled.add(name)  # later sets also begin after it
+
+    def __init__(
+        self, chosen: BackupSet | None, later: t.Iterable[BackupSet], time_ns: int, manifests: Manifests
+    ) -> None:
+        self._chosen, self._time_ns = chosen, time_ns
+        self._best: dict[str, _Candidate] = {}
+        #: Streams with a backup that begins after the time, and streams that were created before it.
+        self._passed, self._existed = set[str](), set[str]()
+        self._unreadable: dict[str, BackupSet] = {}
+        self.next_set: BackupSet | None = None
+        for one in itertools.chain([chosen] if chosen else (), later):
+            self.next_set = self.next_set or (None if one is chosen else one)
+            members = {name: member for name, member in one.streams.items() if member.digest}
+            wanted = set()
+            for name in filter(self._is_open, members):
+                if name in self._best and self._best[name].member.digest == members[name].digest:
+                    self._best[name] = self._best[name]._replace(member=members[name])
+                else:
+                    wanted.add(name)
+            found = manifests(one, wanted)
+            self._unreadable.update(dict.fromkeys(wanted - found.keys(), one))
+            for name, manifest in found.items():
+                self._consider(name, _Candidate(one, manifest, members[name]))
+            # A set that was fetched for some streams says nothing of the others.
+            if members and one.complete and not any(map(self._is_open, members)):
+                break
+
+    def _is_open(self, name: str) -> bool:
+        return name not in self._passed and not (name in self._best and self._best[name].last >= self._time_ns)
+
+    def _consider(self, name: str, one: _Candidate) -> None:
+        at, manifest = self._time_ns, one.manifest
+        if 0 < time_ns(manifest.created) <= at:
+            self._existed.add(name)
+        if one.set is not self._chosen and span_of(manifest).first > at:
+            self._passed.add(name)
+        # A snapshot that was being transferred at that time can have later messages.
+        elif one.set is self._chosen or manifest.chain or not one.last < at < in_ns(manifest.finished_at):
+            self._best[name] = one
+
+    def held(self) -> dict[str, BackupSet]:
+        """The streams that a restore does not take from `chosen` as they are, each with its set."""
+        return {
+            name: one.set
+            for name, one in self._best.items()
+            if one.set is not self._chosen or (one.manifest.chain and one.manifest.recovery_ns >= self._time_ns)
+        }
+
+    def behind(self) -> dict[str, Behind]:
+        """The streams whose backups do not reach the time."""
+        found = dict.fromkeys(self._existed.union(self._unreadable) - self._best.keys(), Behind())
+        for name, member in self._chosen.streams.items() if self._chosen and found else ():
+            if name in found and member.digest:  # a restore tries it without its manifest
+                found[name] = Behind(member.current_at)
+        for name, one in self._best.items():
+            if one.last >= self._time_ns:
                 continue
-            reaches = manifest.chain is not None and ends(os.path.join(one.path, name), manifest) >= moment
-            if reaches or _current(members[name], moment):
-                settled.add(name)
-            elif manifest.chain is None and parse_moment(manifest.finished_at) > moment:
-                continue  # its transfer ran at the moment, so it may have younger messages
-            if reaches or members[name].digest != known.get(name):
-                held[name] = one
-        # A set that was fetched for some streams says nothing of the others.
-        if members and one.complete and settled.issuperset(members):
-            break
-    return held
-
-
-def _current(member: Member, moment: datetime.datetime) -> bool:
-    """Whether a run found the stream as in this backup, at the moment or after it."""
-    return bool(member.current_at) and parse_moment(member.current_at) >= moment
-
-
-def _manifests(one: BackupSet, names: t.AbstractSet[str], unread: dict[str, BackupSet]) -> dict[str, Manifest]:
-    """The manifests of these streams. `unread` gets this set for each stream whose manifest is missing or damaged."""
-    found = {}
-    for name in names:
-        with contextlib.suppress(InvalidBackupError):
-            found[name] = load_manifest(os.path.join(one.path, name))
-        if not found.get(name):
-            unread[name] = one
-    return {name: manifest for name, manifest in found.items() if manifest}
+            member, damaged, reached = one.member, self._unreadable.get(name), time_text(one.last)
+            if damaged and damaged.name > one.set.name:
+                found[name] = Behind(reached, FAILED, f"its manifest in backup set {damaged.name} cannot be read")
+            elif member.status == "carried":
+                found[name] = Behind(reached, FAILED, member.reason)
+            else:
+                found[name] = Behind(
+                    reached, CHAIN_ENDED if one.manifest.chain and name in self._passed else HISTORY_MISSING
+                )
+        return found
 
 
 # ------------------------------------------------------------

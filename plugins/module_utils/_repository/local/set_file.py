@@ -89,7 +89,7 @@ class Timing(t.NamedTuple):
     clock_offset: int = 0
     #: Where the continuous history of this set, or of its journal, begins; empty without any.
     since: str = ""
-    #: Whether a continuous backup wrote or confirmed it last.
+    #: Whether a continuous backup wrote or confirmed it. The next backup then continues its chains.
     continuous: bool = False
 
     @classmethod

@@ -18,8 +18,8 @@ from ..._store.versions import Locks
 from ..content import Content, Contents
 from ..errors import PathError
 from ..local import merge_log
-from ..local.as_of import AsOf, backups_at, held_backups
-from ..local.sets import BackupSet, in_ns, parse_moment
+from ..local.as_of import AsOf, Search, backups_at
+from ..local.sets import BackupSet, in_ns
 from ..prune import Pin
 from ..repository import Findings, Part, Repository, Stop, never, store_errors
 from ..writer import SetWriter
@@ -122,14 +122,7 @@ class StoreRepository(Repository):
             source = self.source(wanted, choose)
             return [(source.backup_set, sorted(source.index().streams))]
         chosen, later = self._sets_around(before, lambda name: self.source(name).backup_set)
-        held = held_backups(
-            chosen,
-            later,
-            parse_moment(before),
-            lambda one, names: self.source(one.name).manifests(names),
-            # The time of the last increment is in the data. It is a little after that of its manifest.
-            lambda _path, manifest: parse_moment(manifest.started_at),
-        )
+        held = Search(chosen, later, in_ns(before), lambda one, names: self.source(one.name).manifests(names)).held()
         parts = {chosen.name: self.source(chosen.name).index().streams.keys() - held.keys()} if chosen else {}
         for name, one in held.items():
             parts.setdefault(one.name, set()).add(name)

@@ -14,7 +14,6 @@ import typing as t
 from ..._backup.options import BackupOptions
 from ..._backup.stream import backup_stream
 from ..._base.threads import in_thread, to_its_end
-from ..._base.times import format_ns
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo
 from ..._nats.unfinished import accepts_publishers, unfenced
@@ -45,9 +44,9 @@ class MergedStream(ReplacedStream):
     def _cluster(self, js: JetStream) -> str:
         return place_of(js)
 
-    def _merging_set(self) -> str:
+    def _merging_set(self, info: StreamInfo, /) -> str:
         backup_set = set_of(t.cast("Backup", self.backup))
-        return f"{os.path.basename(backup_set)} {format_ns(time.time_ns())}" if backup_set else ""
+        return f"{os.path.basename(backup_set)} {info.server_now()}" if backup_set else ""
 
     async def _take(self, info: StreamInfo) -> Backup:
         """Make the safety backup, or add what has come since."""

@@ -32,6 +32,7 @@ from ..preflight.consumers import with_fitting_replicas
 from ..preflight.permissions import require_rights
 from ..preflight.relax import Requests
 from ..preflight.requests import plain_requests
+from ..recovery_point import complete_until
 from ..renamed_bucket import renaming_of
 from ..selective import accepts_v2, notes_on_moment
 from . import guards, result
@@ -126,6 +127,7 @@ def _described(job: RestoreJob, plan: MergePlan, info: StreamInfo) -> RestoreRes
         backup.address,
         state=info.state,
         consumers=len(plan.listed),
+        recovery_point=complete_until(t.cast("ChainSnapshot", plan.question.stored.snapshot), lies) if lies else "",
         selected=None if selection.everything else selected,
         unmatched=choice.unmatched,
         before=info.config,

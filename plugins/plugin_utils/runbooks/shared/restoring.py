@@ -13,8 +13,11 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text, values
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, account_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND, up_to_microsecond
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.window import Behind, time_text
 
 from ..report import (
     Draft,
@@ -31,7 +34,7 @@ from . import files, given_up, verdict
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
 from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, checked, has_failed
 from .repository import damaged_newer_sets, store_options
-from .results import Backup, Backups, Merge, Moment, Restore, RestoredStream
+from .results import Backup, Backups, BackupSet, Merge, Moment, Restore, RestoredStream
 from .variables import ClusterVariables, connection_of
 
 if t.TYPE_CHECKING:
@@ -119,6 +122,9 @@ class RestoreCall(t.TypedDict, total=False):
     kind: str
     options: Json
     intact: list[RestoredStream]
+    #: Of a full backup that was chosen for a point in time. The module does not know that time.
+    recovery_point: str
+    warnings: list[Detail]
 
 
 class RestoreDecision(BaseDecision, total=False):
@@ -163,6 +169,8 @@ class Row(t.TypedDict, total=False):
     last_seq: int | None
     consumers: int | None
     as_of: str | None
+    #: Only of a point-in-time restore.
+    recovery_point: str
     #: Only of a merge.
     returned: int
     kept: int
@@ -176,7 +184,7 @@ def add_request(ask: Ask, own: RestoreVariables, facts: RestoreFacts) -> None:
     """Add what the runbooks that restore are asked for. For an object store, also the accounts with backups."""
     if store_options(own):
         # First, so that a store that does not answer is waited for only once.
-        sets = checked(ask(BACKUP_INFO, {"path": own["repository"], **store_options(own)}))["sets"]
+        sets = checked(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **store_options(own)}))["sets"]
         facts["stored"] = list(dict.fromkeys(one["path"].split("/")[-2] for one in sets))
     facts.update({"repository": own["repository"], "set": own["set"], "before": own["before"]})
     facts.update({"streams": own["streams"], "exclude": own["exclude"]})
@@ -210,12 +218,12 @@ def preview(
     restores: list[RestoreCall] = []
     for source in decide(facts)["sources"]:
         variables, info = chosen[source["account"]]
-        call = _call(source, variables, options, info["backups"])
+        call = _call(source, variables, options, info)
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         # The plan is stored, so the login is not among its options.
         given = {**call["options"], "system": own["system"] or None, **store_options(own)}
         result = ask(STREAM_RESTORE if call["kind"] == "stream" else ACCOUNT_RESTORE, given, login, check=True)
-        previews.append({"source": source, "result": result})
+        previews.append({"source": source, "result": _with_recovery_point(call, result)})
         restores.append({"into": source["into"], **_as_planned(call, result)})
     facts["previews"] = previews
     return {**decide(facts), "restores": restores}
@@ -245,12 +253,17 @@ def _choose(ask: Ask, own: RestoreVariables, account: str) -> tuple[RestoreVaria
 def _planned_sets(own: RestoreVariables, infos: t.Mapping[str, Backups]) -> Json:
     """The value of `planned_sets` with which a later run restores the same backups."""
     return {
-        account: (own.get("planned_sets") or {}).get(account) or {"set": name, "finished_at": one["finished_at"]}
+        account: (own.get("planned_sets") or {}).get(account) or {"set": name, "finished_at": time_text(_finished(one))}
         for account, info in infos.items()
         if (name := set_of(info))
         for one in info["sets"]
         if one["set"] == name and one.get("finished_at")
     }
+
+
+def _finished(one: BackupSet) -> int:
+    """When a set was finished, in server time."""
+    return values.moment(one["finished_at"], "finished_at") + round(one.get("clock_offset", 0) * SECOND)
 
 
 def _stored(ask: Ask, own: RestoreVariables, account: str) -> Backups:
@@ -282,21 +295,41 @@ def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
     return {**call, "options": {**options, "exclude": exclude} if intact else options, "intact": intact}
 
 
-def _call(source: Source, own: RestoreVariables, options: Json, backups: t.Sequence[Backup]) -> RestoreCall:
+def _call(source: Source, own: RestoreVariables, options: Json, info: Backups) -> RestoreCall:
     """Which module restores a source, an account or one stream under another name, and with what options."""
     if not source["stream_name"]:
         wanted = {key: own[key] for key in ("streams", "exclude", "on_conflict")}
-        # A point in time that is yet to come would also choose a set that is finished after the plan.
-        past = own["before"] and values.moment(own["before"], "before") <= time.time_ns()
-        which = {"before": own["before"]} if past else {"set": source["set"]}
+        which = {"before": _until_now(own["before"], info)} if own["before"] else {"set": source["set"]}
         return {"kind": "account", "options": {**options, **wanted, "path": source["path"], **which}}
     some = {key: value for key, value in options.items() if key not in _OF_ACCOUNTS}
-    by_name = {one["path"].rpartition("/")[2]: one for one in backups}
+    by_name = {one["path"].rpartition("/")[2]: one for one in info["backups"]}
     backup = by_name[one_of(own["streams"][0], by_name, "restore_streams")]
     own_name = {"path": backup["path"], "stream": source["stream_name"], "on_conflict": own["on_conflict"]}
     if own["before"] and backup.get("increments"):
         some.setdefault("until", own["before"])
-    return {"kind": "stream", "options": {**some, **own_name}}
+    call: RestoreCall = {"kind": "stream", "options": {**some, **own_name}}
+    # The module would rewrite a full backup for a time that cuts nothing.
+    if own["before"] and "until" not in some and (last := backup.get("current_at") or backup.get("started_at")):
+        requested, reached = values.moment(own["before"], "before"), values.moment(last, "current_at")
+        call["recovery_point"] = time_text(min(requested, reached))
+        call["warnings"] = [Behind(last).warning(source["stream_name"]).to_result()] if reached < requested else []
+    return call
+
+
+def _until_now(before: str, info: Backups) -> str:
+    """A point in time that is yet to come would also choose a set that is finished after the plan."""
+    # The controller's clock can be behind the servers'.
+    finished = (_finished(one) for one in info["sets"] if one.get("finished_at"))
+    checked = (values.moment(at, "current_at") for one in info["backups"] if (at := one.get("current_at")))
+    now = max([time.time_ns(), *finished, *checked])
+    return before if values.moment(before, "before") <= now else time_text(up_to_microsecond(now))
+
+
+def _with_recovery_point(call: RestoreCall, result: Restore) -> Restore:
+    if "recovery_point" not in call or has_failed(result):
+        return result
+    warnings = [*(result.get("warning_details") or ()), *call["warnings"]]
+    return {**result, "recovery_point": call["recovery_point"], "warning_details": warnings}
 
 
 def take_results(facts: RestoreFacts, done: Restored) -> None:
@@ -310,7 +343,7 @@ def take_results(facts: RestoreFacts, done: Restored) -> None:
             break
         if call.get("intact") and "streams" in result:
             result = {**result, "streams": sorted((*result["streams"], *call["intact"]), key=lambda one: one["stream"])}
-        facts["runs"].append({"source": source, "result": result})
+        facts["runs"].append({"source": source, "result": _with_recovery_point(call, result)})
     if facts.get("on_conflict") in _OVERWRITING:
         _explain_conflicts(facts["runs"], facts["previews"])
 
@@ -471,6 +504,7 @@ def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[S
             kept = one.get("safety_backup") or {}
             if kept:
                 effect += f", after a safety backup to {kept.get('path')} ({text.size(kept.get('bytes') or 0)})"
+            effect += _reached(one)
             step = one["status"].removeprefix("would_")
             where = f"backup set {source['set']}" if source["set"] else "backup"
             where += f" of account {source['account']}" if source["account"] != source["into"] else ""
@@ -597,7 +631,7 @@ def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
                 kept = (one.get("safety_backup") or {}).get("path")
                 if kept:
                     detail += f"; safety backup: {kept}"
-                detail += _moment((one.get("selected") or {}).get("moment") or {})
+                detail += _moment((one.get("selected") or {}).get("moment") or {}) or _reached(one)
                 results.append(result_entry("restore", label(run, one), one["status"], detail))
     return results
 
@@ -610,6 +644,10 @@ def _moment(lies: Moment) -> str:
         f"; state between {text.moment(lies['from'])} and {text.moment(lies['to'])}; deletions and "
         "acknowledgements in that interval may differ"
     )
+
+
+def _reached(one: RestoredStream) -> str:
+    return f"; recovery point {text.moment(one['recovery_point'])}" if one.get("recovery_point") else ""
 
 
 def _held(one: RestoredStream) -> str:
@@ -649,6 +687,8 @@ def rows_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[R
                 row.update(
                     {"returned": merge["returned"], "kept": merge["kept"], "held_seconds": merge.get("held_seconds")}
                 )
+            if one.get("recovery_point"):
+                row["recovery_point"] = one["recovery_point"]
             moment = (one.get("selected") or {}).get("moment") or {}
             rows.append({**row, "as_of": moment.get("from") or backup.get("current_at") or backup.get("finished_at")})
     return rows

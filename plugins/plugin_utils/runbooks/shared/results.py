@@ -338,6 +338,7 @@ class BackupSet(OfAccount, total=False):
     damaged: bool
     trouble: str
     finished_at: str
+    clock_offset: float
     checked: str
     age: float | None
     streams: dict[str, SetEntry]
@@ -393,6 +394,7 @@ class RestoredStream(t.TypedDict, total=False):
     stream: str
     status: str
     cause: t.Literal["not_backed_up"]
+    recovery_point: str
     reason: str
     path: str
     messages: int
@@ -463,6 +465,7 @@ class NotCopied(t.TypedDict, total=False):
 class Prune(Result, total=False):
     removed: list[str]
     not_copied: list[NotCopied]
+    recovery_window: dict[str, list[dict[str, str]]]
 
 
 class CopiedSet(t.TypedDict, total=False):

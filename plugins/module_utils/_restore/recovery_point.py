@@ -1,0 +1,55 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Adds the point in time that a restore has reached to its result."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import typing as t
+
+from .._nats.model import Json
+from .._repository.checks.backup import Backup
+from .._repository.errors import InvalidBackupError
+from .._repository.local.set_file import load
+from .._repository.local.sets import in_ns
+from .._repository.results import RestoreResult
+from .._repository.window import Behind, span_of, time_text
+
+if t.TYPE_CHECKING:
+    from .._snapshot.increments.chain import ChainSnapshot
+
+
+def with_recovery_point(result: RestoreResult, requested: int | None, behind: Behind | None) -> RestoreResult:
+    """`requested`: the time, if the user gave one. `behind`: the backup ends before that, or before its set."""
+    if result.status in ("skipped", "failed"):
+        return result
+    if behind:
+        result = dataclasses.replace(result, warnings=(*result.warnings, behind.warning(result.stream)))
+    if requested is None:
+        return result
+    reached = min([requested, *(in_ns(one) for one in (result.recovery_point, behind and behind.reached) if one)])
+    return dataclasses.replace(result, recovery_point=time_text(reached))
+
+
+def complete_until(snapshot: ChainSnapshot, lies: Json) -> str:
+    """The earlier of two recovery points if messages came and went between them. `lies`: from `lies_between`."""
+    later = None if snapshot.exact else snapshot.last
+    return str(lies["from"]) if later and later.messages < later.last_seq - later.after else ""
+
+
+def ends_before(backup: Backup, requested: int | None) -> Behind | None:
+    """For the option until, which selects no other backup: where this one ends, if that is too early."""
+    if requested is None:
+        return None
+    last = backup.newest
+    if backup.manifest:
+        member = None
+        with contextlib.suppress(InvalidBackupError, OSError):  # the backup does not need its set
+            about = load(os.path.dirname(backup.path))
+            member = about.streams.get(backup.stream) if about else None
+        last = span_of(backup.manifest, member).last
+    return Behind(time_text(last)) if last < requested else None

@@ -1,0 +1,199 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Point-in-time restores after nightly jobs, across chains, and with a wrong clock on the backup host."""
+
+from __future__ import annotations
+
+import datetime
+
+import pytest
+
+from integration import rounds
+from integration.rounds import create_stream, publish
+from servers import oracle
+from servers.ansible import run_module
+from servers.packages import from_conda
+
+DAY = 86400
+
+
+def parsed(text):
+    return datetime.datetime.fromisoformat(text.replace("Z", "+00:00"))
+
+
+class Host:
+    """A backup host whose clock is `ahead` of the server's by so many seconds."""
+
+    def __init__(self, server, path):
+        self.server, self.path, self.ahead = server, path, 0
+
+    def run(self, module, **options):
+        library = from_conda("libfaketime", "0.9.8", "lib/faketime/libfaketime.so.1")
+        clock = {"LD_PRELOAD": str(library), "FAKETIME": f"{self.ahead:+}", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        login = {} if module.startswith("backup_") else self.server.connection()
+        more = {"env": clock} if self.ahead else {}
+        done = run_module(f"jetstream_{module}", {**login, "path": self.path, **options}, **more)
+        assert not done.get("failed"), done
+        return done
+
+    def nightly(self):
+        return self.run("account_backup", sets=True, mode="as_before", chain_max="100")
+
+    def interval(self, **options):
+        return self.run("account_archive", duration=0.01, **options)
+
+    def write(self, number):
+        """Returns a time after these messages, and what a plain client sees then."""
+        publish(self.server, "ORDERS.a", *[b"order"] * number)
+        return datetime.datetime.now(datetime.timezone.utc).isoformat(), oracle.picture(self.server)
+
+    def purge(self):
+        assert rounds.ask_many(self.server, [("STREAM.PURGE.ORDERS", {})])[0]["success"]
+
+    def restore(self, before, expected, **options):
+        rounds.delete_all(self.server)
+        done = self.run("account_restore", before=before, **options)
+        assert not rounds.differences(expected, oracle.picture(self.server))
+        return done
+
+    def restores_exactly(self, points, **options):
+        for before, expected in points:
+            done = self.restore(before, expected, **options)
+            assert "older_backup" not in done["warning_kinds"], done
+            assert parsed(done["recovery_point"]) == parsed(before)
+
+    def restorable(self):
+        return next(one for one in self.run("backup_info", verify="quick")["restorable"] if one["stream"] == "ORDERS")
+
+
+@pytest.fixture(params=["directory", "store"])
+def host(request, make_server, tmp_path):
+    (tmp_path / "repository").mkdir()
+    one = Host(make_server(), f"{'file://' if request.param == 'store' else ''}{tmp_path}/repository/APP")
+    create_stream(one.server, "ORDERS")
+    return one
+
+
+def test_a_nightly_prune_keeps_the_continuous_history_of_the_window(host):
+    host.ahead = -DAY
+    _time, yesterday = host.write(2)
+    host.nightly()
+    host.ahead = 0
+    points = [host.write(20)]
+    host.interval()
+    host.purge()
+    host.interval()
+    points.append(host.write(1))
+    host.nightly()
+    host.write(1)
+    host.run("account_backup", sets=True, force=True)
+    window = host.run("backup_prune", keep_daily=30)["recovery_window"]
+    assert window["before"] == window["after"]
+    assert len(window["after"]) == 1
+    host.restores_exactly(points)
+
+    window = host.run("backup_prune", keep_last=1, keep_daily=2, recovery_window="0d")["recovery_window"]
+    assert (len(window["before"]), window["after"]) == (1, [])
+    done = host.restore(points[0][0], yesterday)
+    assert [(one["code"], one["cause"]) for one in done["warning_details"]] == [("older_backup", "history_missing")]
+    assert done["recovery_point"] == host.restorable()["gaps"][0]["from"]
+
+
+def test_an_off_site_copy_keeps_the_window_too(make_server, tmp_path):
+    host, dest = Host(make_server(), str(tmp_path / "APP")), f"file://{tmp_path}/copy"
+    (tmp_path / "copy").mkdir()
+    create_stream(host.server, "ORDERS")
+    host.ahead = -DAY
+    host.nightly()
+    host.run("backup_copy", dest=dest)
+    host.ahead = 0
+    point = host.write(20)
+    host.interval()
+    host.purge()
+    host.run("account_backup", sets=True, force=True)
+    host.run("backup_copy", dest=dest)
+    host.run("backup_prune", path=f"{dest}/APP", keep_daily=30)
+    host.restores_exactly([point], path=f"{dest}/APP")
+
+
+@pytest.mark.parametrize("ahead", [-30, 30])
+def test_server_time_decides(host, ahead):
+    host.ahead = ahead
+    host.write(5)
+    first = host.nightly()
+    points = [host.write(5)]
+    second = host.interval()
+    points.append(host.write(0))
+    host.interval()
+    host.purge()
+    host.interval()
+    points.append(host.write(1))
+    host.ahead = -ahead
+    host.interval()
+    for done in (first, second):
+        (warning,) = (one["msg"] for one in done["warning_details"] if one["code"] == "clock_skew")
+        assert ("30 s behind" if ahead < 0 else "30 s ahead") in warning
+    host.restores_exactly(points)
+
+
+@pytest.mark.parametrize("ahead", [-30, 30])
+def test_server_time_decides_among_full_backups(host, ahead):
+    host.ahead, points = ahead, []
+    for _night in range(3):
+        host.write(5)
+        host.nightly()
+        points.append(host.write(0))
+    assert "older_backup" in host.restore(*points[1])["warning_kinds"]
+
+
+def test_new_chains_and_nightly_backups_leave_no_gap(host):
+    host.write(1)
+    host.interval()
+    points = []
+    for number in range(7):
+        points.append(host.write(2))
+        done = host.nightly() if number == 3 else host.interval(chain_max="2")
+        assert done["warning_details"] == []
+    (newest,) = host.run("backup_info", set="latest")["backups"]
+    assert newest.get("increments", 0) <= 2
+    (only,) = host.restorable()["ranges"]
+    assert parsed(only["from"]) < parsed(points[0][0]) < parsed(points[-1][0]) < parsed(only["to"])
+    host.restores_exactly(points)
+
+
+def test_messages_that_came_and_went_limit_the_recovery_point(host):
+    host.write(2)
+    host.interval()
+    before, _unknown = host.write(20)
+    host.purge()
+    host.interval()
+    rounds.delete_all(host.server)
+    done = host.run("account_restore", before=before)
+    assert (done["streams"][0]["messages"], done["warning_kinds"]) == (2, ["moment_between"])
+    assert done["recovery_point"] == host.restorable()["ranges"][0]["from"]
+
+
+def test_a_stream_without_a_backup_at_that_time_is_named(host):
+    _time, expected = host.write(1)
+    host.nightly()
+    create_stream(host.server, "YOUNG")
+    before, _picture = host.write(0)
+    create_stream(host.server, "LATER")
+    host.nightly()
+    done = host.restore(before, expected)
+    assert [(one["code"], one["stream"]) for one in done["warning_details"]] == [("older_backup", "YOUNG")]
+
+
+def test_until_warns_beyond_the_end_of_its_backup(host):
+    host.write(1)
+    host.nightly()
+    confirmed, _picture = host.write(0)
+    host.nightly()
+    checked = host.run("backup_info")["sets"][-1]["checked"]
+    beyond, _picture = host.write(1)
+    for until, reached, kinds in ((confirmed, confirmed, []), (beyond, checked, ["older_backup"])):
+        for module, source in (("stream", {"path": f"{host.path}/latest/ORDERS"}), ("account", {"set": "latest"})):
+            rounds.delete_all(host.server)
+            done = host.run(f"{module}_restore", until=until, **source)
+            assert (parsed(done["recovery_point"]), done["warning_kinds"]) == (parsed(reached), kinds)
