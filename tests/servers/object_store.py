@@ -79,7 +79,7 @@ class ObjectStore:
             aws_access_key_id=given["access_key"],
             aws_secret_access_key=given["secret_key"],
             aws_session_token=given.get("session_token"),
-            config=Config(s3={"addressing_style": "path"}),
+            config=Config(s3={"addressing_style": "path"}, request_checksum_calculation="when_required"),
         )
         client.meta.events.register("before-call.s3.PutBucketLifecycleConfiguration", _add_md5)
         client.meta.events.register("before-call.s3.DeleteObjects", _add_md5)
