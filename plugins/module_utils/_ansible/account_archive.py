@@ -215,7 +215,12 @@ def _outcome(follow: Follow, path: str, took: float) -> Outcome:
 def _failure(done: Followed) -> BackupError | None:
     """Why the archive is not up to date at the end."""
     if done.failure is not None:
-        text = f"The last backup interval failed: {done.failure} Earlier backups are intact. Run again."
+        what = (
+            "The continuous backup stopped because access stayed denied"
+            if done.denied
+            else "The last backup interval failed"
+        )
+        text = f"{what}: {done.failure} Earlier backups are intact. Run again."
         return BackupError(text, error=getattr(done.failure, "error", "unexpected"))
     bad = [result for result in done.results if result.status == "failed"]
     if not bad:

@@ -244,6 +244,8 @@ async def _reach(options: Options, servers: t.Sequence[str], patience: float, do
                 except TroubleError as exc:
                     said[server] = trouble = exc.trouble
                     if trouble.kind is AuthenticationError:
+                        if (renewed := options.renewed()) != options:
+                            return await _reach(renewed, servers, deadline.left, domain)
                         text = f"Cannot authenticate to {without_secrets(server)}: {trouble.cause}. {trouble.remedy}."
                         raise AuthenticationError(text) from exc
             servers = [server for server in servers if said[server].away and not last]

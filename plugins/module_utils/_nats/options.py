@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import json
 import math
 import os
@@ -94,6 +95,18 @@ class Options:
     inbox_prefix: str = "_INBOX"
     connect_timeout: float = 5.0
     request_timeout: float = 10.0
+    #: Builds the options again, if they come from a context.
+    reload: t.Callable[[], Options] | None = dataclasses.field(default=None, repr=False, compare=False)
+
+    def renewed(self) -> Options:
+        """The options with the credentials that their context has now, unless it names other servers by now."""
+        try:
+            new = self.reload() if self.reload else self
+        except OptionsError:  # the file can be half written
+            return self
+        if set(new.servers).isdisjoint(self.servers):
+            return self
+        return dataclasses.replace(self, **{name: getattr(new, name) for name in ("user", *_SECRETS, *_KEYS)})
 
     def safe_servers(self) -> list[str]:
         """Return the addresses without users and passwords, for messages."""
@@ -105,6 +118,7 @@ def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | N
     merged: dict[str, t.Any] = {}
     if params.get("context"):
         merged.update(load_context(params["context"], environ))
+        merged["reload"] = functools.partial(make_options, dict(params), environ)
     names = {field.name for field in dataclasses.fields(Options)}
     given = {name: value for name, value in params.items() if name in names and value is not None}
     if given.get("servers") == []:

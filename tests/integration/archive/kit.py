@@ -19,9 +19,13 @@ from servers.ansible import ModuleProcess, _environment
 from servers.server import Endpoint
 
 _PROGRAM = """
+import os
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.continuous import follow
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import account_archive as archive
 from ansible_collections.natsops.jetstream.plugins.modules import jetstream_account_archive
 archive._LEAST, archive._RENEW = 0.01, 0.2
+if "DENIED_FOR" in os.environ:
+    follow._DENIED_FOR = float(os.environ["DENIED_FOR"])
 jetstream_account_archive.main()
 """
 

@@ -37,6 +37,9 @@ _NAMED = 3
 _RETRY, _SELDOM = 0.5, 5.0
 # Seconds in which the lock of a killed run ends. Even a short run waits for that.
 _STALE = 20.0
+# Unlike an outage, these errors need an operator. Renewed credentials get so many seconds to arrive.
+_DENIALS = ("store_denied", "authentication_failed", "permission_denied", "tls_failed")
+_DENIED_FOR = 60.0
 
 
 @dataclasses.dataclass
@@ -56,6 +59,8 @@ class Followed:
     failed: int = 0
     failures: list[Json] = dataclasses.field(default_factory=list)
     failure: Exception | None = None
+    #: Whether the run ended early, because access stayed denied.
+    denied: bool = False
     lags: list[float] = dataclasses.field(default_factory=list)
     results: list[StreamResult] = dataclasses.field(default_factory=list)
     notes: dict[str, Note] = dataclasses.field(default_factory=dict)
@@ -90,6 +95,8 @@ class Follow:
         self._listed = 0.0
         #: No time between the end of a chain and the next full backup can be restored. So that follows at once.
         self._hurry = False
+        #: Since when every interval was denied, on the monotonic clock.
+        self._denied_since: float | None = None
         self.known = Known()
         self.done = Followed()
 
@@ -105,7 +112,7 @@ class Follow:
         return f"{duration(self.behind)} behind{', excluding ' + listing(left, _NAMED) if left else ''}"
 
     async def run(self) -> Followed:
-        """Follow the account. Raises what the first interval raises: later ones can fail and the run goes on."""
+        """Follow the account. Raises what the first interval raises: of later errors, only lasting denial ends it."""
         pause = _RETRY
         try:
             while True:
@@ -139,7 +146,7 @@ class Follow:
                     await self._close()
                 pause = _RETRY
                 self._say()
-                if last:
+                if self.done.denied or (last and (self._stop.is_set() or not self._hurry)):
                     break
                 if not self._hurry:
                     await self._pause(min(begun + self._interval, self._end))
@@ -162,7 +169,7 @@ class Follow:
         done.intervals += 1
         done.increments += one.changed
         done.bytes += sum(result.bytes for result in results)
-        done.failure = None
+        done.failure = self._denied_since = None
         done.results = results
         # The next interval makes up for what this one lacks.
         done.consistent, done.doubts = one.consistent, [note for note in notes if note.kind == "not_consistent"]
@@ -203,8 +210,11 @@ class Follow:
         done = self.done
         done.failed += 1
         done.failure = failure
+        error, at = getattr(failure, "error", "unexpected"), time.monotonic()
+        self._denied_since = (self._denied_since or at) if error in _DENIALS else None
+        done.denied = at - (self._denied_since or at) > _DENIED_FOR
         if len(done.failures) < _LISTED:
-            done.failures.append({"at": now(), "error": getattr(failure, "error", "unexpected"), "msg": str(failure)})
+            done.failures.append({"at": now(), "error": error, "msg": str(failure)})
 
     def streams(self) -> list[Json]:
         """Each stream, with what came in during the run, and how far its backup is behind."""
