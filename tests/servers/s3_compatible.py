@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import json
 import subprocess
+from pathlib import Path
 
 from botocore.exceptions import BotoCoreError, ClientError
 
@@ -69,6 +70,12 @@ class SeaweedFS(_Compatible):
         keys = {"accessKey": ACCESS_KEY, "secretKey": SECRET_KEY}
         user = {"name": "tester", "credentials": [keys], "actions": ["Admin"]}
         (self.home / "users.json").write_text(json.dumps({"identities": [user]}))
+
+    def kill(self) -> None:
+        super().kill()
+        for port in self._ports.values():  # no option moves these sockets
+            for socket in Path("/tmp").glob(f"seaweedfs-*-grpc-{port}.sock"):
+                socket.unlink()
 
     def command(self) -> list[str]:
         options = {

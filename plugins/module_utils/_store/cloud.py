@@ -10,6 +10,8 @@ import contextlib
 import datetime
 import functools
 import os
+import secrets
+import threading
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
@@ -17,9 +19,19 @@ from .._base.files import SECRET, plain_path
 from .._base.lookup import exists, is_regular
 from . import directory
 from .explain import explained
-from .place import Login, MissingObjectError, MissingStoreLibraryError, Place, StoreError, certificate
+from .place import (
+    Login,
+    MissingObjectError,
+    MissingStoreLibraryError,
+    Place,
+    StoreError,
+    TransientError,
+    UnsupportedError,
+    certificate,
+)
+from .renewal import Renewing
 from .s3 import ENDPOINT_VARIABLES, PARALLEL, S3, addressing
-from .store import BRIEF, DOCUMENT, MIB, REPLACEMENT, Store, Stored
+from .store import BRIEF, DOCUMENT, MIB, REPLACEMENT, RETRIES, Store, Stored
 from .watchdog import Watchdog, watched
 
 try:
@@ -42,7 +54,12 @@ _AZURE_LOGIN = (
 )
 # A part must arrive in this time, so that a store that stalls for half a minute fails no backup.
 _REQUEST = datetime.timedelta(minutes=3)
-_RETRIES = datetime.timedelta(minutes=2)
+_DOWNLOAD = datetime.timedelta(days=7)
+# The library sets retries and timeouts per client. So there is one that never retries, and one for long downloads.
+_Kind = t.Literal["usual", "once", "download"]
+# The user metadata that identifies a multipart upload.
+_UPLOAD = "upload"
+_ENVIRONMENT = threading.Lock()
 _BACKOFF = {
     "init_backoff": datetime.timedelta(seconds=0.5),
     "max_backoff": datetime.timedelta(seconds=8),
@@ -57,37 +74,64 @@ class CloudStore(Store):
         if obstore is None:
             raise MissingStoreLibraryError("obstore")
         super().__init__(place)
-        self._s3 = S3(place, login) if place.scheme == "s3" else None
-        self._open = functools.partial(_client, place, login, self._s3, brief)
-        self._opened: t.Any = None
-        self._client()
+        if place.scheme in ("s3", "gs"):
+            self.conditional = None  # many products implement these APIs in part
+        self._brief, self._has_ranges = brief, True
+        self._s3: S3 | None = None
+        self._clients = Renewing(functools.partial(self._connect, login))
+        self._clients.get()
 
-    def _client(self) -> t.Any:
-        """The client of the library. A directory appears with its first file, and is empty until then."""
-        if self._opened is None:
-            with directory.reading(self.place):
-                if self.place.scheme == "file" and not exists(self.place.prefix):
-                    return clients.MemoryStore()
-            try:
-                self._opened = self._open()
-            except StoreError:
-                raise
-            except Exception as exc:  # the library raises many kinds
-                raise explained(exc, self.place) from None
-        return self._opened
+    def _connect(self, login: Login) -> t.Callable[[_Kind], t.Any]:
+        """Log in. Returns a function that gives the library's client of each kind."""
+        s3 = S3(self.place, login) if self.place.scheme == "s3" else None
+        opened: dict[_Kind, t.Any] = {}
+
+        def client(kind: _Kind) -> t.Any:
+            if kind not in opened:
+                with directory.reading(self.place):
+                    # A directory appears with its first file, and is empty until then.
+                    if self.place.scheme == "file" and not exists(self.place.prefix):
+                        return clients.MemoryStore()
+                try:
+                    opened[kind] = _client(self.place, login, s3, self._brief, kind)
+                except StoreError:
+                    raise
+                except Exception as exc:  # the library raises many kinds
+                    raise explained(exc, self.place) from None
+            return opened[kind]
+
+        client("usual")
+        self._s3 = s3
+        return client
 
     def _key(self, key: str) -> str:
         return f"{self.place.prefix}/{key}" if self.place.bucket and self.place.prefix else key
 
     def limit_silence(self, seconds: float, key: str) -> t.ContextManager[None]:
-        return Watchdog(self.place, seconds, lambda: self._request(key, obstore.head, self._key(key))).watching()
+        def probe() -> None:
+            self._request(key, obstore.head, self._clients.get()("usual"), self._key(key))
 
-    def _do(self, key: str, work: t.Callable[..., t.Any], *args: t.Any, **more: t.Any) -> t.Any:
-        return watched(self.place, lambda: self._request(key, work, *args, **more))
+        return Watchdog(self.place, seconds, probe).watching()
+
+    def _do(
+        self,
+        key: str,
+        work: t.Callable[..., t.Any],
+        *args: t.Any,
+        kind: _Kind = "usual",
+        repeat: bool = True,
+        **more: t.Any,
+    ) -> t.Any:
+        """Call `work` with a client. `repeat` must be false if it consumes an iterator."""
+
+        def request(client: t.Callable[[_Kind], t.Any]) -> t.Any:
+            return self._request(key, work, client(kind), *args, **more)
+
+        return watched(self.place, lambda: self._clients.call(request, repeat=repeat and not self._brief))
 
     def _request(self, key: str, work: t.Callable[..., t.Any], *args: t.Any, **more: t.Any) -> t.Any:
         try:
-            return work(self._client(), *args, **more)
+            return work(*args, **more)
         except (obstore.exceptions.BaseError, OSError) as exc:
             if self.place.scheme == "file":
                 directory.require_readable(self.place, key)
@@ -108,25 +152,36 @@ class CloudStore(Store):
         if size <= _SMALL:
             self._do(key, obstore.put, self._key(key), b"".join(chunks))
             return
-        part = max(_PART, size // _PARTS + 1)
-        self._do(key, obstore.put, self._key(key), iter(chunks), chunk_size=part, max_concurrency=3)
+        token = secrets.token_hex(16)
+        options = {"chunk_size": max(_PART, size // _PARTS + 1), "max_concurrency": 3, "attributes": {_UPLOAD: token}}
+        try:
+            self._do(key, functools.partial(obstore.put, **options), self._key(key), iter(chunks), repeat=False)
+        except (MissingObjectError, TransientError):
+            # The library repeats a completion whose response was lost, and the store no longer knows that upload.
+            # Name and size prove nothing, because this upload may replace a damaged object.
+            with contextlib.suppress(StoreError):
+                found = self._do(key, obstore.get, self._key(key), options={"head": True}, kind="once")
+                if found.attributes.get(_UPLOAD) == token:
+                    return
+            raise
 
-    def create(self, key: str, content: bytes) -> bool:
+    def _create(self, key: str, content: bytes) -> bool:
+        replace = self.conditional is False
         if self.place.scheme == "file":
-            return directory.write(self.place, key, [content], replace=False)
+            return directory.write(self.place, key, [content], replace=replace)
 
         def create(client: t.Any) -> bool:
             try:
-                obstore.put(client, self._key(key), content, mode="create")
-            except obstore.exceptions.AlreadyExistsError:
-                # The library raises this for every HTTP 409, also for a bucket that is being deleted.
-                with contextlib.suppress(MissingObjectError):
-                    self.size(key)
-                    return False
-                raise
+                obstore.put(client, self._key(key), content, mode=None if replace else "create", use_multipart=False)
+            except (obstore.exceptions.AlreadyExistsError, obstore.exceptions.PreconditionError) as exc:
+                # The library raises the first for every HTTP 409, and the second for Azure's 412.
+                if "409 Conflict" in str(exc) and "BlobAlreadyExists" not in str(exc):
+                    raise
+                return False
             return True
 
-        return bool(self._do(key, create))
+        # The library would retry "501 Not Implemented", and a late retry without a condition could overwrite a rival.
+        return bool(self._do(key, create, kind="once"))
 
     def size(self, key: str) -> int:
         return int(self._do(key, obstore.head, self._key(key))["size"])
@@ -139,7 +194,7 @@ class CloudStore(Store):
         found = self._do(key, obstore.get, self._key(key), options=self._options(key))
         if found.meta["size"] > DOCUMENT:
             return super().read(key)  # which refuses it
-        return bytes(self._do(key, lambda _store: found.bytes()))
+        return bytes(self._do(key, lambda _store: found.bytes(), repeat=False))
 
     def chunks(self, key: str, size: int) -> t.Iterator[bytes]:
         at = 0
@@ -156,30 +211,48 @@ class CloudStore(Store):
 
     def _range(self, key: str, start: int, size: int) -> t.Iterator[bytes]:
         """Small pieces of one long answer. Large ones would cost more time for their memory than for their transfer."""
-        end = min(start + _RANGE, size)
-        found = self._do(key, obstore.get, self._key(key), options={**self._options(key), "range": (start, end)})
+        found, at, end = self._download(key, start, size)
         if found.meta["size"] < size:
             text = f"{self.place}: {key} is damaged: it ends at byte {found.meta['size']} of {size}."
             raise StoreError(text, error="backup_invalid")
         pieces = iter(found.stream(_PIECE))
-        while piece := self._do(key, lambda _store: next(pieces, b"")):
-            start += len(piece)
-            yield bytes(piece)
-        if start < end:
+        while piece := self._do(key, lambda _store: next(pieces, b""), repeat=False):
+            if wanted := bytes(piece)[max(0, start - at) : end - at]:
+                yield wanted
+            at += len(piece)
+            if at > end:
+                return
+        if at < end:
             raise StoreError(f"{self.place}: the download of {key} was interrupted. Run again.")
+
+    def _download(self, key: str, start: int, size: int) -> tuple[t.Any, int, int]:
+        """A response that includes the byte `start`, the offset of its first byte, and up to where to use it."""
+        options, end = self._options(key), min(start + _RANGE, size)
+        if self._has_ranges:
+            with contextlib.suppress(UnsupportedError):
+                return (
+                    self._do(key, obstore.get, self._key(key), options={**options, "range": (start, end)}),
+                    start,
+                    end,
+                )
+            self._has_ranges = False  # rclone responds with 200, which the library rejects
+        return self._do(key, obstore.get, self._key(key), options=options, kind="download"), 0, size
 
     def list(self, prefix: str) -> t.Iterator[Stored]:
         cut = len(self._key(""))
         where = self._key(prefix).rstrip("/") or None
-        pages = self._do(prefix, lambda store: iter(obstore.list(store, where)))
-        while True:
-            page = self._do(prefix, lambda _store: next(pages, None))
-            if page is None:
-                return
+
+        def begin(client: t.Any) -> tuple[t.Any, t.Any]:
+            pages = iter(obstore.list(client, where))
+            return pages, next(pages, None)
+
+        pages, page = self._do(prefix, begin)
+        while page is not None:
             for one in page:
                 # The tag of a file has the number of its inode, which shares do not keep from mount to mount.
                 tag = one["last_modified"].isoformat() if self.place.scheme == "file" else one["e_tag"]
                 yield Stored(one["path"][cut:], one["size"], one["last_modified"], tag or "")
+            page = self._do(prefix, lambda _store: next(pages, None), repeat=False)
 
     def require_lasting(self) -> None:
         if self.place.scheme == "file":
@@ -229,25 +302,28 @@ class CloudStore(Store):
 @contextlib.contextmanager
 def _hidden(*beginnings: str) -> t.Iterator[None]:
     """Hide variables of the environment. The library lets some of them win over its options."""
-    saved = {name: os.environ.pop(name) for name in list(os.environ) if name.startswith(beginnings)}
-    try:
-        yield
-    finally:
-        os.environ.update(saved)
+    with _ENVIRONMENT:
+        saved = {name: os.environ.pop(name) for name in list(os.environ) if name.startswith(beginnings)}
+        try:
+            yield
+        finally:
+            os.environ.update(saved)
 
 
-def _client(place: Place, login: Login, s3: S3 | None, brief: bool) -> t.Any:
+def _client(place: Place, login: Login, s3: S3 | None, brief: bool, kind: _Kind) -> t.Any:
     if place.scheme == "file":
         return clients.LocalStore(place.prefix, automatic_cleanup=True)
     # The last retry can begin when the time for retries ends.
-    request, retries = (BRIEF / 2, BRIEF / 2) if brief else (_REQUEST, _RETRIES)
+    request, retries = (BRIEF / 2, BRIEF / 2) if brief else (_REQUEST, RETRIES)
     options: dict[str, t.Any] = {"timeout": request, "connect_timeout": datetime.timedelta(seconds=10)}
+    if kind == "download" and not brief:
+        options.update(timeout=_DOWNLOAD, read_timeout=request)
     if login.ca_cert:
         options["root_certificate"] = certificate(login)
     settings = s3.settings() if s3 else {"endpoint": login.endpoint}
     if settings["endpoint"].startswith("http://"):
         options["allow_http"] = True
-    retry = {"max_retries": 6, "backoff": _BACKOFF, "retry_timeout": retries}
+    retry = {"max_retries": 0 if kind == "once" else 6, "backoff": _BACKOFF, "retry_timeout": retries}
     more: dict[str, t.Any] = {"client_options": options, "retry_config": retry}
     if place.scheme == "gs":
         credentials = login.nats.get("credentials")

@@ -18,7 +18,7 @@ import typing as t
 from .._base.directories import remove_path
 from .._base.files import ANY, Kind, UnreadableError, make_directory, read_bytes, read_pieces, sync, why, write_chunks
 from .._base.lookup import files_below, is_dir, is_regular
-from .place import Place, StoreError
+from .place import Place, StoreError, UnsupportedError
 
 # How a file is named before it is whole. obstore does not list such names.
 _PART_OF_FILE = re.compile(r"#\d+$")
@@ -36,8 +36,7 @@ def write(place: Place, key: str, chunks: t.Iterable[bytes], *, replace: bool) -
         write_chunks(part, chunks, sync=True)
         if replace:
             os.replace(part, path)
-        elif not _appear(part, path):
-            return False
+        appeared = replace or _appear(place, part, path)
         _sync_name(path)
     except OSError as exc:
         if exc.errno in (errno.ENOSPC, errno.EDQUOT):
@@ -46,15 +45,19 @@ def write(place: Place, key: str, chunks: t.Iterable[bytes], *, replace: bool) -
     finally:
         with contextlib.suppress(OSError):
             os.unlink(part)
-    return True
+    return appeared
 
 
-def _appear(part: str, path: str) -> bool:
+def _appear(place: Place, part: str, path: str) -> bool:
     """Give a file its name, unless another one has it."""
     try:
         os.link(part, path)
     except FileExistsError:
         return False
+    except OSError as exc:
+        if exc.errno in (errno.EPERM, errno.ENOTSUP, errno.ENOSYS):  # exFAT, and many SMB and FUSE mounts
+            raise UnsupportedError(place, "hard links") from None
+        raise
     return True
 
 

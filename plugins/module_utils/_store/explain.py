@@ -10,12 +10,17 @@ import dataclasses
 import re
 
 from .._nats.errors import NatsError
-from .place import MissingObjectError, NotLockedError, Place, StoreError
+from .place import MissingObjectError, NotLockedError, Place, StoreError, TransientError, UnsupportedError
 
 _CODE = re.compile(r"<Code>([A-Za-z0-9]{1,60})</Code>")
 # A request to delete many objects succeeds, and has an error for each.
 _NOT_DELETED = re.compile(r"for key (\S+): .*\(code: AccessDenied\)")
 _STATUS = re.compile(r"status code: (\d{3})")
+# The text after the name of the exception can have what a credential_process printed.
+_NOT_REFRESHED = re.compile(r"External AWS credential provider: (\w+)")
+_NOT_IMPLEMENTED = ("NotImplemented", "NotSupported", "501")
+# S3 documents "409 ConditionalRequestConflict" for a write that races with another one, and asks for a retry.
+_TRANSIENT = ("5", "408", "409", "429")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,7 +43,11 @@ _CODES = {
     ),
     "AccessDenied": _Cause("access denied. Grant the user list, read and write permissions", word="store_denied"),
     "ExpiredToken": _Cause("the session token has expired. Request a new one", word="store_denied"),
-    "InvalidTokenId": _Cause("the session token is invalid or has expired. Request a new one", word="store_denied"),
+    **dict.fromkeys(
+        ("InvalidTokenId", "InvalidToken", "TokenRefreshRequired"),
+        _Cause("the session token is invalid or has expired. Request a new one", word="store_denied"),
+    ),
+    "InvalidRange": _Cause("an object is truncated. Use another backup set", word="backup_invalid"),
     "RequestTimeTooSkewed": _Cause(
         "the clock skew between this host and the object store exceeds 15 minutes. Synchronize the clock",
         word="store_denied",
@@ -102,6 +111,13 @@ _BAD_LOGIN = (
     ("pem file", "credentials is not a service account key file"),
     ("Invalid Access Key", "secret_key is not a storage account key"),
 )
+# What a store lacks, by the request that it does not implement.
+_REQUESTS = (
+    ("?delete", "DeleteObjects"),
+    ("?upload", "multipart uploads"),
+    ("list-type=2", "ListObjectsV2"),
+    ("performing PUT", "uploads with SHA-256 checksums"),
+)
 _CLOSED = ("ConnectionReset", "Connection reset", "handshake eof", "IncompleteMessage", "BrokenPipe")
 _TRANSPORT = (
     ("dns error", "the host name cannot be resolved. Check the endpoint option"),
@@ -119,7 +135,11 @@ _TRANSPORT = (
 )
 
 
-def explained_code(code: str, place: Place) -> StoreError:
+def _error(text: str, word: str) -> StoreError:
+    return (TransientError if word == "store_unreachable" else StoreError)(text, error=word)
+
+
+def explained_code(code: str, place: Place, request: str = "a required request") -> StoreError:
     """The code of an S3 server, as one of our errors."""
     if code == "NoSuchObjectLockConfiguration":
         return NotLockedError(f"{place}: the object has no lock.")
@@ -128,9 +148,11 @@ def explained_code(code: str, place: Place) -> StoreError:
             f"{place}: Object Lock is not enabled on the bucket. Create a bucket with Object Lock, or omit lock_days.",
             error="store_no_lock",
         )
+    if code in _NOT_IMPLEMENTED:
+        return UnsupportedError(place, request)
     cause = _CODES.get(code)
     if cause:
-        return StoreError(f"{place}: {cause.text}.", error=cause.word)
+        return _error(f"{place}: {cause.text}.", cause.word)
     return StoreError(f"{place}: the object store rejected the request ({code[:60]}). Check its log.")
 
 
@@ -160,14 +182,27 @@ def explained(exc: Exception, place: Place, key: str = "") -> StoreError:
             return StoreError(f"{place}: {sentence}. Check that option.", error="invalid_options")
     for sign, sentence in _TRANSPORT:
         if sign in text:
-            return StoreError(f"Cannot reach {place}: {sentence}.", error="store_unreachable")
+            return TransientError(f"Cannot reach {place}: {sentence}.", error="store_unreachable")
     if "No space left" in text:
         return StoreError(f"{place}: the disk is full. Free up space.", error="store_full")
-    status = _STATUS.search(text)
-    if status and status[1] in ("401", "403"):
-        return StoreError(f"{place}: access denied (HTTP {status[1]}). Check the credentials.", error="store_denied")
-    detail = code[1] if code else f"HTTP {status[1]}" if status else text.partition("\n")[0][:200]
-    return StoreError(
+    if "non-partial response" in text:
+        return UnsupportedError(place, "range requests")
+    if (reason := _NOT_REFRESHED.search(text)) and not re.search("Connect|Timeout", reason[1]):
+        text = f"{place}: cannot refresh the AWS credentials ({reason[1]}). Renew the login of the profile or role."
+        return StoreError(text, error="store_denied")
+    return _by_status(text, code[1] if code else "", place)
+
+
+def _by_status(text: str, code: str, place: Place) -> StoreError:
+    status = found[1] if (found := _STATUS.search(text)) else ""
+    # S3 and token services reject an expired token with 400, and the response to a HEAD has no code.
+    if status in ("401", "403") or (status == "400" and re.search("performing (HEAD|token request)", text)):
+        return StoreError(f"{place}: access denied (HTTP {status}). Check the credentials.", error="store_denied")
+    if {code, status}.intersection(_NOT_IMPLEMENTED) or (status == "400" and "if-none-match" in text.lower()):
+        capability = next((name for sign, name in _REQUESTS if sign in text), "a required request")
+        return UnsupportedError(place, f"{capability} (HTTP {status})")
+    detail = code or (f"HTTP {status}" if status else text.partition("\n")[0][:200])
+    return (TransientError if not status or status.startswith(_TRANSIENT) else StoreError)(
         f"{place}: the request failed ({detail}). Run again. If the error persists, check the object store's log."
     )
 
@@ -195,4 +230,4 @@ def explained_nats(exc: NatsError, place: Place) -> StoreError:
         return StoreError(
             f"{place}: the storage limit was reached ({exc.message}). Raise the limit.", error="store_full"
         )
-    return StoreError(f"{place}: {exc.message}", error=_NATS_WORDS.get(exc.error, "store_failed"))
+    return _error(f"{place}: {exc.message}", _NATS_WORDS.get(exc.error, "store_failed"))

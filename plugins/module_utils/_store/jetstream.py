@@ -40,7 +40,7 @@ from .._nats.model import Json, StoredMessage
 from .._nats.options import make_options
 from .._nats.shapes import read_answer
 from .explain import explained_nats
-from .place import Login, MissingObjectError, Place, StoreError
+from .place import Login, MissingObjectError, Place, StoreError, TransientError
 from .store import MIB, Store, Stored
 
 T = t.TypeVar("T")
@@ -174,14 +174,14 @@ class NatsStore(Store):
         if self._write(key, chunks, sequence) and before is not None:
             self._purge(content_subject(self.place.bucket, before.nuid))
 
-    def create(self, key: str, content: bytes) -> bool:
+    def _create(self, key: str, content: bytes) -> bool:
         before, sequence = self._find(key)
         return before is None and self._write(key, [content], sequence)
 
     def _write(self, key: str, chunks: t.Iterable[bytes], sequence: int) -> bool:
         """Store an object, if `sequence` is still that of the last message about it. Returns whether it did."""
         nuid, digest, size, number = secrets.token_hex(11), hashlib.sha256(), 0, 0
-        done = False
+        unused = True
         try:
             for chunk in resized(chunks, self._chunk_size):
                 self._add(nuid, number, chunk)
@@ -189,12 +189,16 @@ class NatsStore(Store):
                 size, number = size + len(chunk), number + 1
             now = datetime.datetime.now(datetime.timezone.utc)
             entry = Entry(self._key(key), nuid, size, number, _text(digest.digest()), sequence, now)
-            done = self._do(lambda bucket: bucket.describe(entry))
+            unused = False  # without a response, the object may exist; otherwise `clear` removes its content
+            unused = not self._do(lambda bucket: bucket.describe(entry))
+        except StoreError as exc:
+            unused = unused or not isinstance(exc, TransientError)
+            raise
         finally:
-            if not done and number:
+            if unused and number:
                 with contextlib.suppress(StoreError):
                     self._do(lambda bucket: bucket.purge(content_subject(self.place.bucket, nuid)), patience=0)
-        return done
+        return not unused
 
     def size(self, key: str) -> int:
         return self._there(key).size

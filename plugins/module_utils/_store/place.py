@@ -136,6 +136,17 @@ class MissingObjectError(StoreError):
         super().__init__(message, error="store_object_missing")
 
 
+class TransientError(StoreError):
+    """A request got no response, a server error or a conflict. It may have taken effect, and can be repeated."""
+
+
+class UnsupportedError(StoreError):
+    """The store does not implement a request, or one of its headers."""
+
+    def __init__(self, place: Place, capability: str, remedy: str = "Use another object store") -> None:
+        super().__init__(f"{place} does not support {capability}. {remedy}.", error="store_unsupported")
+
+
 #: The errors for an object that is damaged or missing, while the store itself works.
 LOST = ("backup_invalid", "store_object_missing")
 

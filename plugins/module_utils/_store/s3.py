@@ -24,6 +24,7 @@ from .._base.programs import run
 from .explain import explained, explained_code, no_login
 from .place import Login, MissingStoreLibraryError, Place, StoreError, certificate
 from .profiles import damaged_file, needs_boto3, no_profile, read_profile, static_keys
+from .renewal import Renewing
 from .watchdog import watched
 
 #: Requests at once.
@@ -68,6 +69,7 @@ class S3:
         #: The session of botocore, once `_session` exists.
         self._core: t.Any = None
         self._profile = login.profile or ("" if login.access_key else os.environ.get("AWS_PROFILE", ""))
+        self._client = Renewing(self._connect)
 
     @property
     def needs_session(self) -> bool:
@@ -92,7 +94,7 @@ class S3:
         found: dict[str, t.Any] = {"endpoint": login.endpoint or endpoint_variable(), "region": login.region}
         if self.needs_session:
             # A profile can have an endpoint too. Only a client knows it.
-            endpoint = self._client.meta.endpoint_url
+            endpoint = self._client.get().meta.endpoint_url
             own = not endpoint.endswith((".amazonaws.com", *(f".{one}" for one in _DOMAINS.values())))
             found["endpoint"] = endpoint if own else found["endpoint"]
             found["region"] = self._session.region_name
@@ -182,8 +184,8 @@ class S3:
         if not (keys and keys.access_key):
             raise no_login(self._place)
 
-    @functools.cached_property
-    def _client(self) -> t.Any:
+    def _connect(self) -> t.Any:
+        vars(self).pop("_session", None)  # a session keeps the files that it has read
         self._log_in()
         from botocore.config import Config  # noqa: PLC0415
 
@@ -221,16 +223,15 @@ class S3:
 
     def do(self, work: str, **more: t.Any) -> t.Any:
         """Call a method of the client of boto3."""
-        return watched(self._place, lambda: self._request(work, more))
+        return watched(self._place, lambda: self._client.call(lambda client: self._request(client, work, more)))
 
-    def _request(self, work: str, more: dict[str, t.Any]) -> t.Any:
-        client = self._client
+    def _request(self, client: t.Any, work: str, more: dict[str, t.Any]) -> t.Any:
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 
         try:
             return getattr(client, work)(Bucket=self._place.bucket, **more)
         except ClientError as exc:
-            raise explained_code(exc.response["Error"].get("Code", ""), self._place) from None
+            raise explained_code(exc.response["Error"].get("Code", ""), self._place, exc.operation_name) from None
         except BotoCoreError as exc:
             raise explained(exc, self._place) from None
 

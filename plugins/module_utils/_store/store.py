@@ -10,10 +10,11 @@ import abc
 import contextlib
 import dataclasses
 import datetime
+import time
 import typing as t
 
 from .._base.directories import temporary_directory
-from .place import Place, StoreError
+from .place import MissingObjectError, Place, StoreError, TransientError, UnsupportedError, ignoring
 
 MIB = 1 << 20
 DOCUMENT = 256 * MIB
@@ -21,6 +22,10 @@ DOCUMENT = 256 * MIB
 REPLACEMENT = ".new"
 #: A request of a brief store has ended after this time, whatever happened to it.
 BRIEF = datetime.timedelta(seconds=20)
+#: No retry of a request begins later than this after its first attempt.
+RETRIES = datetime.timedelta(minutes=2)
+# Seconds between the attempts of a create.
+_PAUSES = (0.2, 0.5, 1.0, 2.0, 4.0, 8.0)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,14 +48,56 @@ class Store(abc.ABC):
         self.place = place
         #: The directory for content that does not fit into memory on its way to the store or back.
         self.temp_path = temporary_directory()
+        #: Whether the store enforces conditional writes; `None` if unknown. If not, two concurrent calls of `create`
+        #: can both succeed, so the caller needs a lock.
+        self.conditional: bool | None = True
 
     @abc.abstractmethod
     def put(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:
         """Store an object of about `size` bytes. If `chunks` raises, the object does not appear."""
 
-    @abc.abstractmethod
     def create(self, key: str, content: bytes) -> bool:
-        """Store a small object if there is none of this name. Returns whether it did."""
+        """Store a small object if there is none of this name. Returns whether the object has this content now.
+
+        Only its content identifies an object after a lost response. So rival callers need different content.
+        """
+        pauses, deadline = iter(_PAUSES), time.monotonic() + RETRIES.total_seconds()
+        while True:
+            if not self.conditional:
+                # S3 can deny the request for a missing object, if the user may list only a prefix.
+                denied = ["store_denied"] if self.conditional is None else []
+                with ignoring("store_object_missing", *denied):
+                    return self.read(key) == content
+            try:
+                if self._create(key, content):
+                    return True
+                failure = StoreError(f"{self.place}: {key} can be neither created nor read. Check the store's log.")
+            except TransientError as exc:
+                failure = exc
+            except UnsupportedError:
+                if self.conditional is False:
+                    raise
+                self.conditional = False
+                continue
+            # Even a rejection proves nothing: a proxy or an NFS client can have sent the request twice.
+            with contextlib.suppress(MissingObjectError):
+                return self.read(key) == content
+            if (pause := next(pauses, None)) is None or time.monotonic() > deadline:
+                raise failure
+            time.sleep(pause)
+
+    def _create(self, key: str, content: bytes) -> bool:  # noqa: ARG002 - for the stores that can write
+        """One attempt, with a condition unless `conditional` is false. Returns false if the condition fails."""
+        raise UnsupportedError(self.place, "creating objects")
+
+    def probe_conditional(self, key: str, content: bytes) -> None:
+        """Determine `conditional` with one request, which tries to create an object that exists with this content."""
+        if self.conditional is None:
+            try:
+                with contextlib.suppress(TransientError):  # it stays unknown, which is safe
+                    self.conditional = not self._create(key, content)
+            except UnsupportedError:
+                self.conditional = False
 
     @abc.abstractmethod
     def size(self, key: str) -> int:

@@ -17,7 +17,7 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from .cloud import CloudStore
-from .place import Login, MissingObjectError, NotLockedError, Place, StoreError
+from .place import Login, MissingObjectError, NotLockedError, Place, StoreError, UnsupportedError
 from .s3 import PARALLEL, S3
 from .store import Store, Stored
 
@@ -48,7 +48,15 @@ class Locks:
         """Refuse a bucket that cannot lock objects. Such a bucket also keeps versions."""
         if self._required:
             return
-        answer = self._s3.do("get_object_lock_configuration")
+        answer = {}
+        with contextlib.suppress(UnsupportedError):
+            answer = self._s3.do("get_object_lock_configuration")
+        # rclone responds with a listing, and would store each lock request in place of its object.
+        if answer.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") != "Enabled":
+            raise NotLockedError(
+                f"{self._place} does not support Object Lock. Use another object store, or omit lock_days.",
+                error="store_no_lock",
+            )
         # A policy that limits the days counts them by the clock of the store.
         with contextlib.suppress(KeyError, TypeError, ValueError):
             self.now = email.utils.parsedate_to_datetime(answer["ResponseMetadata"]["HTTPHeaders"]["date"])
@@ -103,7 +111,7 @@ class Locks:
         try:
             found = self._s3.do("get_object_retention", Key=self._s3.full(key))["Retention"]
             return found["Mode"], found["RetainUntilDate"]
-        except NotLockedError:
+        except (NotLockedError, UnsupportedError, KeyError):  # locked sets can be moved to any store
             return "", datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
 
     def locked_until(self, key: str) -> datetime.datetime:
@@ -147,7 +155,10 @@ class Past(CloudStore):
         more: dict[str, str] = {}
         cut = len(self._versioned.full(""))
         while True:
-            page = self._versioned.do("list_object_versions", Prefix=start, **more)
+            try:
+                page = self._versioned.do("list_object_versions", Prefix=start, **more)
+            except UnsupportedError:
+                raise UnsupportedError(self.place, "object versions", "Omit as_of") from None
             for one in [*page.get("Versions", ()), *page.get("DeleteMarkers", ())]:
                 before = newest.get(one["Key"])
                 if one["LastModified"] <= self._moment and (not before or before["LastModified"] < one["LastModified"]):

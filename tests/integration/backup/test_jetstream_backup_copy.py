@@ -29,10 +29,11 @@ from servers.ansible import ModuleProcess, run_module
 from servers.binaries import nats_cli
 from servers.object_store import ObjectStore
 from servers.places import AzureBucket, Directory, GoogleBucket, NatsBucket
+from servers.s3_compatible import Rclone, SeaweedFS
 from servers.samples import make_streams
 
 Store = ObjectStore | NatsBucket | Directory | AzureBucket
-CLOUDS = [pytest.param(kind, marks=pytest.mark.slow) for kind in (GoogleBucket, AzureBucket)]
+CLOUDS = [pytest.param(kind, marks=pytest.mark.slow) for kind in (GoogleBucket, AzureBucket, Rclone, SeaweedFS)]
 
 
 @pytest.fixture(scope="module")

@@ -34,7 +34,7 @@ def address_by_botocore(bucket, region):
 @pytest.mark.parametrize("region", ["eu-west-1", "cn-north-1", "us-gov-west-1", "eusc-de-east-1"])
 def test_a_bucket_has_the_address_that_the_sdk_uses(bucket, region, monkeypatch):
     def address(login):
-        client = CloudStore(parse_place(f"s3://{bucket}"), login)._client()
+        client = CloudStore(parse_place(f"s3://{bucket}"), login)._clients.get()("usual")
         return obstore.sign(client, "GET", "key", datetime.timedelta(minutes=1)).partition("?")[0]
 
     wanted = address_by_botocore(bucket, region)
@@ -52,9 +52,6 @@ class Conflict(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         self.do_PUT()
-
-    def do_HEAD(self):
-        self.send_error(404)
 
 
 def test_a_conflict_is_a_store_error_and_not_an_existing_object():

@@ -41,7 +41,8 @@ FORMAT = 2
 SEGMENT = 256
 ID = r"\d{8}T\d{6}Z-[0-9a-f]{8}"
 MARKER = re.compile(rf"({ID})\.journal")
-_FENCE = b"fence\n"
+# Readers recognize a fence by its size. Its content is random, so that a run recognizes its own.
+_FENCE_SIZE = 6
 _NAME = s.matching(r"\d{8}T\d{6}Z", "a backup set name")
 _HEAD = s.record(
     {
@@ -125,7 +126,7 @@ class Journal:
 
     def publish(self) -> bool:
         """Create the head. False if another set has its name."""
-        return self._create(set_key(self.account, self.first), self.head())
+        return self.store.create(set_key(self.account, self.first), self.head())
 
     def updated(self, **fields: t.Any) -> Journal:
         """Replace the head."""
@@ -135,18 +136,14 @@ class Journal:
 
     def append(self, entry: Entry) -> bool:
         """Commit a point. False if another run has taken its number."""
-        return self._create(self.key(entry.number), entry.dump())
-
-    def _create(self, key: str, content: bytes) -> bool:
-        # The client repeats a request whose response was lost, and then finds its own object.
-        return self.store.create(key, content) or self.store.read(key) == content
+        return self.store.create(self.key(entry.number), entry.dump())
 
     def fence(self) -> int:
         """Make the next commit of a continuous backup fail, even one in flight. Returns the next number."""
         number = max([self.known, *self._recent]) + 1
         if number - 1 > self.end:
             return number  # The last entry is a fence already.
-        while not self.store.create(self.key(number), _FENCE):
+        while not self.store.create(self.key(number), secrets.token_bytes(_FENCE_SIZE)):
             number += 1
         return number + 1
 
@@ -183,7 +180,7 @@ class Journal:
     @property
     def end(self) -> int:
         """The number of the last point."""
-        points = [] if self.last else [number for number, size in self._recent.items() if size != len(_FENCE)]
+        points = [] if self.last else [number for number, size in self._recent.items() if size != _FENCE_SIZE]
         return max([self.known, *points])
 
     def entry(self, number: int) -> Entry:

@@ -110,7 +110,7 @@ class JournalWriter(StoreWriter):
         ends = bool(new and last and last.name in needed)
         usual = self._unchanged and not ends and needed.issubset(last.needs if last else ())
         with contextlib.ExitStack() as marks:
-            if points and self._unchanged and (self._sent or not usual):
+            if points and self._unchanged and (self._sent or not usual or not self._store.conditional):
                 self._marks = [marks.enter_context(self._turns.take())]
                 if not points.is_current():
                     raise points.conflict()

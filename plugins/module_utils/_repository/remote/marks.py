@@ -12,6 +12,7 @@ its own.
 
 A continuous backup has a mark only in the few intervals that read the repository or upload a snapshot. It steps back
 for runs that add sets or remove data. These keep their marks up and wait for the interval, so it cannot starve them.
+In a store without conditional writes, it has a mark for every commit.
 """
 
 from __future__ import annotations
@@ -34,6 +35,7 @@ _LIFE = {USES: datetime.timedelta(minutes=15), REMOVES: BRIEF * 1.5, WRITES: dat
 # The successor of a killed continuous backup waits this long.
 _LIFE[FOLLOWS] = datetime.timedelta(seconds=12)
 _LAG = 60.0
+_AT_WORK = b"at work\n"
 #: Seconds to wait for another run that adds a set.
 TURN = 900.0
 
@@ -61,7 +63,7 @@ class Mark:
 
         Raises StoreError, also if the mark had ended: then another run could have removed data.
         """
-        self._store.put(self.key, [b"at work\n"], 8)
+        self._store.put(self.key, [_AT_WORK], len(_AT_WORK))
         deadline = time.monotonic() + _LAG
         while True:
             marks = {one.key: one for one in self._store.list(f"{self._account}/at-work")}
@@ -112,6 +114,7 @@ class Turns:
     """
 
     def __init__(self, store: Store, account: str, patience: float) -> None:
+        self._store = store
         self._where = f"{store.place}/{account}"
         self._mark = Mark(store, account, FOLLOWS, f"{time.time_ns():016x}")
         self._deadline = time.monotonic() + patience
@@ -126,6 +129,7 @@ class Turns:
             self._yield_to_earlier_run()
             if {WRITES, REMOVES, FOLLOWS}.intersection(at_work):
                 raise LockedError(f"Another run has locked {self._where}.")
+            self._store.probe_conditional(mark.key, _AT_WORK)
             yield mark
 
     def _yield_to_earlier_run(self) -> None:

@@ -13,6 +13,7 @@ import typing as t
 
 from ..._base.progress import meter
 from ..._store.age import encrypted, recipients_of
+from ..._store.place import ignoring
 from ..._store.store import Store
 from ..._store.versions import Locks
 from ..content import Content, Contents, Reader, in_memory
@@ -91,10 +92,15 @@ def send(
     def send_one(one: Content, counted: Counted) -> None:
         file, read = one
         name = f"{account}/{file.sha256[:12]}"
+        key, keys = f"{account}/data/{about.name_of(file)}", keys_of(about.recipients_for(file))
+        # The store cannot repeat a multipart upload by itself. That is needed if the credentials were renewed
+        # meanwhile, or if its completion got no response and the user may not read the object back.
         with meter.stream(name, file.size) if shown else contextlib.nullcontext():
-            chunks = counted(read(), name)
-            key, keys = f"{account}/data/{about.name_of(file)}", keys_of(about.recipients_for(file))
-            store.put(key, encrypted(chunks, keys) if keys else chunks, file.size)
+            for repeatable in (("store_denied", "store_object_missing"), ()):
+                with ignoring(*repeatable):
+                    chunks = counted(read(), name)
+                    store.put(key, encrypted(chunks, keys) if keys else chunks, file.size)
+                    return
 
     meter.plan([file.size for file, _read in files if shown])
     side_by_side(send_one, files, parallel)
