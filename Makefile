@@ -111,7 +111,7 @@ test-main: venv ## a smoke test with nats-server from its main branch (REF=lates
 twin: venv ## play random applications on twins, one of which is lost and restored (TWIN_ARGS: --seconds, --seed, --help)
 	@$(RUN) -m twin.run $(TWIN_ARGS)
 
-lifetime: venv ## simulate 100 days of scheduled jobs with faults, in each kind of repository (LIFETIME_ARGS: --seeds, --help)
+lifetime: venv ## simulate 100 days of scheduled jobs with faults (LIFETIME_ARGS: --seeds, --help)
 	@$(RUN) -m lifetime $(LIFETIME_ARGS)
 
 chaos: venv ## inject every fault into every operation (CHAOS=operations, places, answers or soak; CHAOS_ARGS=--help)

@@ -68,7 +68,7 @@ class Auditor:
         result = self._host.run(
             "jetstream_account_restore", options | ({"before": rfc3339(time)} if time else {"set": "latest"})
         )
-        self._host.report.events["restore"] += 1
+        self._host.report.checks["restore"] += 1
         return Restore(time, result, self._target.take_all())
 
     def _probe(self, times: Iterable[int], ranges: Ranges) -> list[Restore]:
@@ -76,7 +76,7 @@ class Auditor:
         for time in times:
             restore = self._restore(time)
             listed = [name for name in ranges if judge.covers(ranges, name, time, time)]
-            self._host.report.events["listed time" if listed else "unlisted time"] += 1
+            self._host.report.checks["listed time" if listed else "unlisted time"] += 1
             if restore.result.get("failed") and listed and self.damaged:
                 # One damaged stream fails the account's restore. The manual says to leave it out.
                 restore = self._restore(time, streams=listed)._replace(selected=frozenset(listed))
@@ -119,10 +119,11 @@ class Auditor:
                 self._report([Finding("last_backup_lost", text)], point.ended)
 
     def prune(self, arguments: dict[str, Any], keep: dict[str, Any], *, compare: bool) -> Result:
-        """Run a scheduled prune. Compare a restore before and after it if `compare`, or if the window has damage."""
+        """Run a scheduled prune. Compare a restore before and after it if `compare`, and often after damage."""
         self.prune_arguments = arguments
         self.window_start = max(self.window_start, self.history.window_start(keep, self._host.clock.host_time()))
         times = [one.ended for one in self.history.points if self.window_start <= one.began < self._intact_since]
+        times = times if self.unverified or self._chance.random() < 0.4 else []
         times += [one.ended for one in self.history.points[-4:] if compare and self.window_start <= one.began]
         before = [self._restore(self._chance.choice(times))] if times else []
         try:

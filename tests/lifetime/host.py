@@ -20,7 +20,7 @@ from .processes import Call, Fault, KilledError, Pause, Result
 from .report import Report
 from .storage import ACCOUNT, Bucket, Directory
 
-#: Whether the host has a local repository, and the kind of its object store. Consecutive seeds take turns.
+#: Whether the host has a local repository, and the kind of its object store.
 LAYOUTS = {
     "directory": (True, ""),
     "diskless-file": (False, "file"),
@@ -28,6 +28,12 @@ LAYOUTS = {
     "diskless-s3": (False, "s3"),
     "copy-s3": (True, "s3"),
 }
+#: Consecutive seeds take turns. A life on S3 takes twice as long as another.
+ROTATION = [
+    name
+    for s3 in ("diskless-s3", "copy-s3")
+    for name in ("directory", "diskless-file", "copy-file", s3, "diskless-file")
+]
 
 
 @dataclasses.dataclass(frozen=True)

@@ -73,11 +73,11 @@ def difference(found: Stream | None, wanted: Stream | None) -> str:
     return ", ".join(f"{text} {items}" for text, items in parts.items() if items) or "is exact"
 
 
-def _nearest(points: Iterable[Point]) -> Iterator[Point]:
-    """The points that can be the first one in the repository."""
+def _nearest(points: Iterable[Point], time: int = 0) -> Iterator[Point]:
+    """The points that can be the first one in the repository. One that ran at `time` can be on either side of it."""
     for point in points:
         yield point
-        if point.certain:
+        if point.certain and not point.began < time < point.ended:
             return
 
 
@@ -103,7 +103,7 @@ class History:
     points: list[Point] = dataclasses.field(default_factory=list)
 
     def _before(self, time: int) -> list[Point]:
-        return list(_nearest(one for one in reversed(self.points) if one.began <= time))
+        return list(_nearest((one for one in reversed(self.points) if one.began < time), time))
 
     def shows(self, restore: Restore, name: str, time: int) -> bool:
         """Whether a restored stream is what the live one was at that time.
@@ -117,7 +117,7 @@ class History:
         if not (found and wanted and warns(restore.result, "moment_between", name)):
             return False
         for before, after in itertools.product(
-            self._before(time), _nearest(one for one in self.points if one.began > time)
+            self._before(time), _nearest((one for one in self.points if one.ended > time), time)
         ):
             if (earlier := before.account.get(name)) and found.config == earlier.config:
                 promised = _interpolated(earlier, after.account.get(name), time)
@@ -144,6 +144,7 @@ class History:
         known = {name for one in self._before(time) if one.certain for name in one.account if name in wanted}
         for name in sorted(listed | (restore.selected or known) | restore.account.keys()):
             exact, warned = self.shows(restore, name, time), warns(result, "older_backup", name)
+            warned |= name not in restore.account and warns(result, "stream_skipped", name)
             text = f"{name} {difference(restore.account.get(name), wanted.get(name))} after {restore}"
             if not (exact or warned):
                 yield Finding("listed_time_differs" if name in listed else "silent_loss", text)
@@ -165,7 +166,9 @@ class History:
         last = min((one.began for one in self._before(restore.time) if one.ended <= restore.time), default=0)
         for name, time in reached.items():
             earliest = 0 if warns(result, "older_backup", name) else last
-            if not (earliest <= time <= restore.time and self.shows(restore, name, time)):
+            # Between two points, a restore may name the earlier one, and add what it knows of the time since.
+            between = last <= time and warns(result, "moment_between", name) and self.shows(restore, name, restore.time)
+            if not (earliest <= time <= restore.time and (between or self.shows(restore, name, time))):
                 state = difference(restore.account.get(name), self.truth.at(time).get(name))
                 yield Finding("wrong_recovery_point", f"{name} {state} for {rfc3339(time)}, reported by {restore}")
 

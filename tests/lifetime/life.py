@@ -77,6 +77,10 @@ class Life:
         self._uncopied: list[Point] = []
         #: The day on which the operator accepts the loss of each stream.
         self._lost: dict[str, int] = {}
+        #: Until the next scheduled backup, a continuous one keeps the last backup of a lost stream (docs/backup.md).
+        self._carried: set[str] = set()
+        #: How many faults and events there had been at the last restore of the newest set.
+        self._disturbances = -1
         report.title = f"seed {seed}: {layout}, {'encrypted' if self._host.keys else 'unencrypted'}, keep {self._keep}"
 
     def _chance(self, purpose: str) -> random.Random:
@@ -148,8 +152,10 @@ class Life:
         for one in self._auditors:
             if one.unverified:
                 one.verify(self._application.now())
-        if (auditor := chance.choice(self._auditors)).has_backup:
-            auditor.audit(3 if self._synchronized else 1)
+        # Each audit checks the list of the whole window.
+        auditor = self._auditors[self._report.day // 3 % len(self._auditors)]
+        if auditor.has_backup and (self._synchronized or self._report.day % 3 == 1):
+            auditor.audit(2)
 
     def _night(self) -> None:
         accepted = [name for name, day in self._lost.items() if day <= self._report.day]
@@ -159,9 +165,11 @@ class Life:
         succeeded = self._job("backup", backup_given_up=[f"{ACCOUNT} > {name}" for name in accepted])
         for name in accepted if succeeded else ():
             del self._lost[name]
-        for one in self._auditors:
-            if succeeded and (one.unverified or one is self._auditors[-1]):
-                one.check_newest(newest_key=True)
+        if succeeded and self._disturbances != self._report.events.total():
+            self._disturbances = self._report.events.total()
+            for one in self._auditors:
+                if one.unverified or one is self._auditors[-1]:
+                    one.check_newest(newest_key=True)
 
     def _inventory(self) -> dict[str, Any]:
         server = self._application.server
@@ -241,7 +249,7 @@ class Life:
         point = Point(
             self._began,
             application.now(),
-            application.account,
+            {name: one for name, one in application.account.items() if not (continuous and name in self._carried)},
             clock.host_time(),
             certain,
             self._continuous,
@@ -250,6 +258,8 @@ class Life:
         self._continuous |= continuous and certain
         self._auditors[0].history.points.append(point)
         self._uncopied.append(point)
+        if certain and not continuous:
+            self._carried.clear()
         self._report.log(f"recovery point{'' if certain else ' (uncertain)'}, host clock {clock.offset:+.0f} s")
 
     def _copied(self, *, certain: bool) -> None:
@@ -295,6 +305,7 @@ class Life:
             last = one.history.points[-1]
             if last.certain and last.account.get(name) == stream and one.newest_is_intact:
                 one.protected[name] = last
+        self._carried.add(name)
         self._application.lose_stream()
 
     def _rotate_key(self, chance: random.Random) -> None:
@@ -304,7 +315,8 @@ class Life:
             return
         self._note("new key")
         host.add_key()
-        if chance.random() < 0.3:
+        # A rekey leaves an old version of every object. These must have expired when growth is measured.
+        if chance.random() < 0.3 or (store.storage.noncurrent_days and self._report.day >= SETTLED):
             return
         host.planned = PlannedFault(REKEY, "kill", chance.random()) if chance.random() < 0.4 else None
         try:

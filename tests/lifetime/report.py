@@ -25,6 +25,7 @@ class Report:
         #: Each cost, by day.
         self.costs = collections.defaultdict[str, list[tuple[int, int]]](list)
         self.events = collections.Counter[str]()
+        self.checks = collections.Counter[str]()
         self.cpu = collections.Counter[str]()
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(b"")
@@ -46,7 +47,10 @@ class Report:
     def __str__(self) -> str:
         width = -(-max(self.day, 1) // _COLUMNS)
         ends = range(width, self.day + width, width)
-        lines = [self.title, "  " + ", ".join(f"{name} {count}" for name, count in sorted(self.events.items()))]
+        lines = [
+            self.title,
+            "  " + ", ".join(f"{name} {count}" for name, count in sorted((self.events + self.checks).items())),
+        ]
         lines.append(f"  {'median up to day':32}" + "".join(f"{min(end, self.day):>11}" for end in ends))
         for name, samples in sorted(self.costs.items()):
             columns = ([value for day, value in samples if end - width < day <= end] for end in ends)

@@ -22,7 +22,7 @@ from pathlib import Path
 
 from tools.checkout import CACHE, ROOT
 
-from .host import LAYOUTS
+from .host import LAYOUTS, ROTATION
 from .judge import Finding
 from .life import Life
 from .planted import PLANTED
@@ -31,7 +31,7 @@ from .report import Report
 
 def play(options: argparse.Namespace, seed: int) -> Report:
     report, began = Report(options.logs / f"{seed}.log"), time.monotonic()
-    layout = options.layout or list(LAYOUTS)[seed % len(LAYOUTS)]
+    layout = options.layout or ROTATION[seed % len(ROTATION)]
     with contextlib.ExitStack() as stack:
         home = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="natsops-lifetime-")))
         try:
@@ -52,7 +52,7 @@ def play(options: argparse.Namespace, seed: int) -> Report:
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
-    add("--seeds", type=int, default=len(LAYOUTS), help="how many lives (one for each layout)")
+    add("--seeds", type=int, default=5, help="how many lives (5)")
     add("--first", type=int, default=random.randrange(10**9), help="count seeds from this one (a fresh one)")
     add("--seed", type=int, nargs="+", help="play only these seeds")
     add("--days", type=int, default=100, help="simulated days of each life (100)")
@@ -81,6 +81,8 @@ def main() -> int:
     same = "".join(
         f" --{name} {value}" for name in ("days", "layout", "collection", "plant") if (value := vars(options)[name])
     )
+    # With so little data, more threads and garbage collections only cost the servers time.
+    os.environ.update(GOMAXPROCS="1", GOGC="400", TOKIO_WORKER_THREADS="1", MINIO_SCANNER_SPEED="slowest")
     failed = collections.defaultdict(list)
     with tempfile.TemporaryDirectory(prefix="natsops-lifetime-") as directory:
         use_collection(options.collection or ROOT, Path(directory))
