@@ -144,7 +144,14 @@ class History:
         known = {name for one in self._before(time) if one.certain for name in one.account if name in wanted}
         for name in sorted(listed | (restore.selected or known) | restore.account.keys()):
             exact, warned = self.shows(restore, name, time), warns(result, "older_backup", name)
-            warned |= name not in restore.account and warns(result, "stream_skipped", name)
+            if name not in restore.account:
+                # Once a deleted stream's backups have expired, no warning can name it.
+                expired = name not in ranges and name not in self.points[-1].account
+                warned |= any(
+                    warns(result, code, one)
+                    for code in ("older_backup", "stream_skipped")
+                    for one in (ranges if expired else [name])
+                )
             text = f"{name} {difference(restore.account.get(name), wanted.get(name))} after {restore}"
             if not (exact or warned):
                 yield Finding("listed_time_differs" if name in listed else "silent_loss", text)
@@ -153,6 +160,15 @@ class History:
             elif name not in listed and not warned:
                 yield Finding("unlisted_time_silent", text)
         yield from self._check_recovery_points(restore)
+
+    def _last_backup(self, name: str, time: int) -> int:
+        """When the stream's last backup before that time began. A run that finds it unchanged adds none."""
+        earlier = [one for one in self.points if one.ended <= time]
+        while earlier and not earlier[-1].certain:
+            earlier.pop()
+        while earlier[1:] and earlier[-2].account.get(name) == earlier[-1].account.get(name):
+            earlier.pop()
+        return earlier[-1].began if earlier else 0
 
     def _check_recovery_points(self, restore: Restore) -> Iterator[Finding]:
         result = restore.result
@@ -163,8 +179,8 @@ class History:
             yield Finding("no_recovery_point", str(restore))
         elif parse_time(result["recovery_point"]) != min(reached.values()):
             yield Finding("wrong_recovery_point", f"{result['recovery_point']} is not the streams' oldest in {restore}")
-        last = min((one.began for one in self._before(restore.time) if one.ended <= restore.time), default=0)
         for name, time in reached.items():
+            last = self._last_backup(name, restore.time)
             earliest = 0 if warns(result, "older_backup", name) else last
             # Between two points, a restore may name the earlier one, and add what it knows of the time since.
             between = last <= time and warns(result, "moment_between", name) and self.shows(restore, name, restore.time)
