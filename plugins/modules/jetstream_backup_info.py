@@ -39,7 +39,9 @@ options:
         check mode.
       - Data in an object store is verified as it downloads, which requires no disk space. V(full) reads it twice.
         Every full verification, and any damage that V(quick) finds, is recorded in the store. Encrypted backup sets
-        require a private key. All sets are verified unless you specify O(set), O(before) or O(newest_only).
+        require a private key. All sets are verified unless you specify O(set), O(before) or O(newest_only). That
+        includes every journal entry and earlier backup chain of a continuous backup.
+      - A file that several backups share is verified once.
     type: str
     choices: [none, quick, full]
     default: none
@@ -81,6 +83,13 @@ options:
         stream, that backup is in an older set.
     type: bool
     default: false
+  recovery_window:
+    description:
+      - Whether to also inspect the earlier backups that point-in-time restores within the continuous history need.
+        Requires O(set=latest). It has no effect on an account without continuous history.
+    type: bool
+    default: false
+    version_added: 1.3.0
 notes:
   - Full verification runs in Python. If C(numba) is installed for the module's interpreter, it accelerates files of
     64 MiB or more, with identical results. RV(backups[].engine) reports which engine was used.
@@ -227,7 +236,9 @@ sets:
       elements: str
 restorable:
   description:
-    - Point-in-time restore windows for each stream, based on the inspected backups.
+    - Point-in-time restore windows for each stream, including earlier backup chains and deleted streams. Known damage
+      is excluded. With O(set), O(before) or O(newest_only), only the inspected backups count.
+    - Encrypted backup sets count only if you provide a private key. A metadata key is sufficient.
   type: list
   elements: dict
   returned: success

@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+import itertools
 import math
 import os
 import typing as t
@@ -17,13 +19,15 @@ from .._base.threads import in_thread
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.checks.batch import CheckResult, Share, check_backups
-from .._repository.checks.reader import BackupReader, Query
+from .._repository.checks.reader import BackupReader, Query, RepositoryReader
 from .._repository.checks.records import checked_json, drilled_json, last_drill
+from .._repository.checks.summary import account_in
 from .._repository.errors import PathError
-from .._repository.local.as_of import restorable
 from .._repository.local.damage import with_empty_warning
 from .._repository.local.directory import looks_like_backup, normal_path
 from .._repository.local.safety import is_safety_backup
+from .._repository.local.set_file import Member
+from .._repository.local.sets import LATEST
 from .._repository.local.wrong_path import (
     REPOSITORY,
     SETS,
@@ -34,6 +38,8 @@ from .._repository.local.wrong_path import (
     no_sets,
     wrong_path_error,
 )
+from .._repository.manifest import Manifest
+from .._repository.window import restorable
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.sentences import backups_sentence, sets_sentence
@@ -49,6 +55,7 @@ BACKUP_INFO = ArgumentSpec(
         "before": {"type": "str"},
         "as_of": {"type": "str"},
         "newest_only": {"type": "bool", "default": False},
+        "recovery_window": {"type": "bool", "default": False},
         **OPENS,
         **PROGRESS,
     }
@@ -56,10 +63,15 @@ BACKUP_INFO = ArgumentSpec(
 
 
 class _Row(t.NamedTuple):
-    """A backup in the result. `passed`: its entry if empty directories are passed over."""
+    """A backup in the result. `passed`: its entry if empty directories are passed over.
+
+    `times`: if it is valid, its manifest without the lists.
+    """
 
     entry: Json
     passed: Json
+    reader: BackupReader
+    times: Manifest | None
 
 
 async def backup_info(context: Context) -> Outcome:
@@ -71,15 +83,25 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     params = context.params
     level, share = params["verify"], check_share(params)
     query = Query(
-        params["set"] or "", params["before"] or "", params["newest_only"], level != "none", not context.check_mode
+        params["set"] or "",
+        params["before"] or "",
+        params["newest_only"],
+        level != "none",
+        not context.check_mode,
+        params["recovery_window"],
     )
+    if query.window and query.set != LATEST:
+        raise OptionsError("recovery_window requires set: latest. To inspect all backups, omit both options.")
     found = Selection(params, query, lambda given: local_backups(given, query))
     try:
         backups = found.backups()
-        listed = _listed(check_backups(backups, level, share, stop=stop), backups)
+        rows = _rows(check_backups(backups, level, share, stop=stop), backups)
     finally:
         found.flush()
-    path, sets = found.path, [entry for one in found.readers for entry in one.sets()]
+    # What the command line leaves for a stream in memory is passed over, unless it is all there is.
+    named = any(row.entry["stream"] for row in rows)
+    listed, of_reader = [row.passed if named else row.entry for row in rows], {one: one.sets() for one in found.readers}
+    path, sets = found.path, [entry for own in of_reader.values() for entry in own]
     opened = all(one.opens for one in found.readers)
     empty = opened and not listed
     values: Json = {
@@ -89,7 +111,7 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
         "sets": sets,
         "skipped_sets": found.skipped_sets(),
         "backups": listed,
-        "restorable": restorable(listed),
+        "restorable": _restorable(query, rows, of_reader),
     }
     if level == "full":
         values["checked"] = sum(one["level"] == level for one in listed)
@@ -121,8 +143,8 @@ def no_backups(path: str) -> PathError:
     return wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "a stream or account backup")
 
 
-def _listed(looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReader]) -> list[Json]:
-    """An entry for each backup. Nothing else is kept: 10,000 manifests take 100 MiB."""
+def _rows(looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReader]) -> list[_Row]:
+    """An entry for each backup. Little else is kept: 10,000 manifests take 100 MiB."""
     rows = []
     for one in looked:
         entry = {
@@ -132,12 +154,27 @@ def _listed(looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReade
             **membership(one.backup.path, readers[one.backup.path].known),
         }
         passed = one.backup if one.backup.stream else with_empty_warning(one.backup)
-        rows.append(_Row(entry, entry if passed is one.backup else {**entry, **describe(passed)}))
+        manifest = one.backup.manifest if one.backup.valid else None
+        times = manifest and dataclasses.replace(manifest, files=(), consumers=(), deleted=None)
+        rows.append(
+            _Row(entry, entry if passed is one.backup else {**entry, **describe(passed)}, readers[passed.path], times)
+        )
     # An archive removes sets whose moments are all in a later one.
-    rows = [row for row in rows if readers[row.entry["path"]].remains(row.entry["path"])]
-    # What the command line leaves for a stream in memory is passed over, unless it is all there is.
-    named = any(row.entry["stream"] for row in rows)
-    return [row.passed if named else row.entry for row in rows]
+    return [row for row in rows if row.reader.remains(row.entry["path"])]
+
+
+def _restorable(query: Query, rows: t.Sequence[_Row], sets: t.Mapping[RepositoryReader, list[Json]]) -> list[Json]:
+    """For the history of each repository. A query that selects backups gets only theirs, which costs no request."""
+    with_history = sets if query.window or not query.selects else {}
+    found: dict[str, list[t.Iterable[tuple[Manifest, Member]]]] = {}
+    for reader, own in with_history.items():
+        account = own[-1]["account"] if own else account_in(reader.repository.address, None)
+        found.setdefault(account, []).append(reader.history(window=query.window))
+    for row in rows:
+        if row.times and not (row.reader in with_history and "set" in row.entry):
+            member = Member("current", current_at=row.entry.get("current_at") or "")
+            found.setdefault(row.entry.get("account_name") or row.times.account, []).append([(row.times, member)])
+    return [one for account in sorted(found) for one in restorable(account, itertools.chain(*found[account]))]
 
 
 def check_share(params: t.Mapping[str, t.Any]) -> Share:

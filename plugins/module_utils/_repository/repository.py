@@ -76,12 +76,12 @@ class Repository(abc.ABC):
         The newest set from before that time is always among them: it says which streams existed.
         """
 
-    def skipped(self, used: str, before: str = "") -> list[BackupSet]:  # noqa: ARG002
+    @abc.abstractmethod
+    def skipped(self, used: str, before: str = "") -> list[BackupSet]:
         """The damaged sets that the last choice by age has passed over for the set `used`, up to the time `before`.
 
-        An object store passes over none: opening such a set fails.
+        An object store passes over none for `latest`: opening such a set fails.
         """
-        return []
 
     def copies(self, listed: t.Container[str] | None = None) -> list[LastCopy]:  # noqa: ARG002
         """The destinations that sets were copied to. With `listed`, all others are retired first."""

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The runbook verify: checks the newest backups."""
+"""The runbook verify: checks the newest backups, and the earlier ones of the recovery window."""
 
 from __future__ import annotations
 
@@ -18,18 +18,29 @@ from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, Ask, checked, has_failed, ran
 from .shared.repository import damaged_newer_sets, store_options
-from .shared.results import Backups
+from .shared.results import Backup, Backups, Moment
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables
 
 #: Errors that say nothing about the backups.
 _NOT_READ = ("wrong_key", "store_unreachable", "store_denied", "store_not_found", "store_archived")
+#: The causes of `repository_damaged` that show in no single backup.
+_DAMAGE = ("set_unusable", "journal_entry")
+
+
+class Restorable(t.TypedDict):
+    stream: str
+    ranges: list[Moment]
+
+
+class Checked(Backups, total=False):
+    restorable: list[Restorable]
 
 
 class Checks(t.TypedDict, total=False):
     """A loop over the accounts."""
 
-    results: list[Backups]
+    results: list[Checked]
 
 
 class Variables(BaseVariables, total=False):
@@ -69,12 +80,27 @@ def decide(facts: Facts) -> BaseDecision:
     return {"plan": plan, "confirmed": True}
 
 
+def _unbroken_since(found: Checked, newest: str) -> list[str]:
+    """For each stream with an intact chain in the newest set, the start of its last restorable range."""
+    starts = {one["stream"]: one["ranges"][-1]["from"] for one in found.get("restorable") or ()}
+    chains = (one for one in found.get("backups") or () if one.get("valid") and one.get("increments"))
+    return [starts.get(one["stream"], one["since"]) for one in chains if one.get("set", newest) == newest]
+
+
+def _errors(backup: Backup) -> str:
+    """The first few errors of a backup. Of those about one file, the last one says what is left."""
+    errors = [one for one in backup.get("problems") or () if one.get("severity") == "error"]
+    by_file = {one.get("place", one["message"]): one["message"] for one in errors}
+    return "; ".join(list(by_file.values())[:3]) or "the backup is invalid"
+
+
 def conclude(facts: Facts) -> Draft:
     """The report."""
     report: Draft = {"verb": "verify", "plan": facts.get("decision", {}).get("plan") or [], "changed": False}
     results: list[ResultEntry] = []
     evidence: list[str] = []
     bad: list[str] = []
+    earlier: list[str] = []  # No new backup repairs these.
     total = left = 0
     seen = ran(facts.get("seen")).get("results") or ()
     if seen and all(found.get("error") in _NOT_READ for found in seen):
@@ -92,6 +118,8 @@ def conclude(facts: Facts) -> Draft:
             results.append(result_entry("check", account, "failed", trouble, found))
             continue
         bad += damaged_newer_sets(found)
+        lost = [one["msg"] for one in found.get("warning_details") or () if one["cause"] in _DAMAGE]
+        earlier += [] if found.get("skipped_sets") else [f"{account}: {text}" for text in lost]
         missing = sorted(n for n, one in (newest[0].get("streams") or {}).items() if one.get("status") != "current")
         if not newest[0].get("complete"):
             bad.append(
@@ -101,18 +129,17 @@ def conclude(facts: Facts) -> Draft:
         for one in found.get("backups") or ():
             total += 1
             left += one.get("level") == "none"
-            problems = [p for p in one.get("problems") or () if p.get("severity") == "error"]
             if one.get("valid"):
                 continue
-            name = f"{account} > {one.get('stream') or one['path']}"
-            text = "; ".join(p["message"] for p in problems[:3]) or "the backup is invalid"
-            bad.append(f"{name}: {text}")
+            name, text = f"{account} > {one.get('stream') or one['path']}", _errors(one)
+            is_earlier = one.get("set", newest[0]["set"]) != newest[0]["set"]
+            text = f"backup set {one['set']}: {text}" if is_earlier else text
+            (earlier if is_earlier else bad).append(f"{name}: {text}")
             results.append(result_entry("check", name, "failed", text))
         results.append(result_entry("check", account, "done", f"backup set {newest[0]['set']}", found))
         finished = moment(newest[0]["finished_at"])
         evidence.append(f"{account}: backup set {newest[0]['set']} finished at {finished}.")
-        since = [one["since"] for one in found.get("backups") or () if one.get("valid") and one.get("increments")]
-        if since:
+        if since := _unbroken_since(found, newest[0]["set"]):
             streams = count(len(since), "stream")
             evidence.append(f"{account}: {streams} can be restored to any point in time since {moment(max(since))}.")
     report.update({"results": results, "evidence": evidence})
@@ -120,11 +147,11 @@ def conclude(facts: Facts) -> Draft:
     if left:
         warnings.append(f"Reached the time limit with {count(left, 'backup')} not verified. The next run starts there.")
     report["warnings"] = warnings
-    if facts.get("failure") or bad:
-        what = f"Verification found {count(len(bad), 'problem')}. {listing(bad, 3)}"
+    if facts.get("failure") or bad or earlier:
+        what = f"Verification found {count(len(bad + earlier), 'problem')}. {listing(bad + earlier, 3)}"
         # The run changes nothing, but it does not refuse either: the backups are wrong.
         report.update({"failure": facts.get("failure") or what, "acted": not facts.get("failure")})
-        report["next"] = [commands.run("backup", {})]
+        report["next"] = [commands.run("backup", {})] if bad or not earlier else []
         return verdict.close(report, unchecked=unchecked)
     accounts = count(len(facts.get("accounts") or ()), "account")
     report["sentence"] = (

@@ -4,6 +4,7 @@ argument_specs:
     short_description: Verify the latest backups and report problems
     description:
       - Verifies each account's latest backup set, byte by byte or message by message. No server is needed.
+      - Level V(full) also verifies the recovery window of a continuous backup.
       - The run fails if a backup is damaged, incomplete or missing.
     options:
       verify_accounts:

@@ -1,5 +1,5 @@
 ---
-- name: Verify each account's latest backup set
+- name: Verify each account's latest backup set and recovery window
   natsops.jetstream.jetstream_backup_info:
     path: "{{ __common_plan.paths.repository }}/{{ __verify_account | natsops.jetstream.directory }}"
     store: "{{ verify_store or omit }}"
@@ -7,6 +7,7 @@
     identity_command: "{{ verify_identity_command or omit }}"
     as_of: "{{ verify_as_of or omit }}"
     set: latest
+    recovery_window: "{{ verify_level == 'full' }}"
     verify: "{{ verify_level }}"
     max_duration: "{{ verify_max_duration if verify_level == 'full' and __common_plan.seconds.max_duration | float > 0 else omit }}"
   register: __verify_seen

@@ -43,7 +43,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remo
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.rekey import rekey
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.repository import StoreRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.sending import CopyOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.sets import Source, choose, set_heads
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.sets import Source, choose
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.writer import Increment
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.writer import BEGIN
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import (
@@ -166,6 +166,10 @@ class History:
                 assert b"".join(parts[1:-1]) == self.model[source.about.name][stream]
         return store
 
+    def around(self, name):
+        found = self.repository()[0].history
+        return [one.about.name for one in (found.before(in_ns(name), []), next(found.after(in_ns(name))))]
+
     def listed(self):
         return layout.set_names(Memory(self.objects), "APP")
 
@@ -217,9 +221,10 @@ def test_a_long_journal_is_one_set_and_finds_each_time(history):
     names.append(history.interval(successor := history.writer(), "A"))
     assert len(successor.store.log) < 60
     assert history.listed() == names[-1:]
-    store, names = history.restores(*names), sorted(set(names))
+    history.restores(*names)
+    names = sorted(set(names))
     for name, after in zip(names, names[1:]):
-        assert [one.name for one in set_heads(store, "APP", in_ns(name))][:2] == [name, after]
+        assert history.around(name) == [name, after]
 
 
 @pytest.mark.usefixtures("short")
@@ -295,9 +300,11 @@ def test_late_damage_spares_earlier_points(history, kind, harm, position):
     if harm != "lost":
         history.objects[key] = content[:20] if harm == "cut" else content[:-20] + bytes(8) + content[-12:]
     history.restores(*names[:position])
-    assert set_heads(writer.store, "APP", in_ns(names[2]))[0].name == names[2]
+    assert history.around(names[2])[0] == names[2]
+    if (kind, position) == ("/sets/", -2):
+        history.restores(names[-1])  # its entry supersedes the damaged one
     # Without its entry, the last interval was never committed.
-    if (kind, harm, position) != ("/sets/", "lost", -1):
+    elif (kind, harm, position) != ("/sets/", "lost", -1):
         with pytest.raises(StoreError, match="earlier point in time") as caught:
             history.restores("latest")
         assert caught.value.error == "backup_invalid"

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.reader import DirectoryReader, Query
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.records import (
     DrillRecord,
     identity,
@@ -21,7 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chec
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import new_set as newset
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.as_of import as_of, restorable
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.as_of import as_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.damage import (
     loss_warnings,
     move_latest_aside,
@@ -34,6 +35,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
     verified,
     write_pin,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.repository import DirectoryRepository
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import Member, SetFile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import (
@@ -362,17 +364,12 @@ def test_no_backup_reaches_back_before_its_beginning(tmp_path: Path) -> None:
     assert caught.value.error == "set_not_found"
 
 
-def test_a_damaged_backup_leaves_a_gap_in_what_can_be_restored() -> None:
-    def at(hour: int) -> str:
-        return f"2026-11-22T{hour:02}:00:00Z"
-
-    hours = ((1, 3, True), (2, 4, True), (4, 6, False), (6, 7, True))
-    backups = [
-        {"stream": "S", "valid": valid, "started_at": at(one), "current_at": at(other)} for one, other, valid in hours
-    ]
-    (found,) = restorable(backups)
-    assert [(one["from"], one["to"]) for one in found["ranges"]] == [(at(1), at(4)), (at(6), at(7))]
-    assert found["gaps"] == [{"from": at(4), "to": at(6)}]
+def test_a_damaged_backup_leaves_a_gap_in_what_can_be_restored(tmp_path: Path) -> None:
+    for day in DAYS[:3]:
+        write_set(tmp_path, day, {"S": day.encode()})
+    (tmp_path / DAYS[1] / "S" / "stream.arc.s2").write_bytes(b"")
+    history = DirectoryReader(DirectoryRepository(str(tmp_path)), Query()).history()
+    assert [member for _manifest, member in history] == [one.streams["S"] for one in sets_of(str(tmp_path))[::-2]]
 
 
 def test_the_file_of_a_set_whose_directory_is_gone_is_pruned(account: Path) -> None:

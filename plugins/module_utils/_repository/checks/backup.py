@@ -30,6 +30,7 @@ from ..manifest import ConsumerRecord, FileDigest, Manifest, SourceRecord, fence
 from . import suspect
 from .files import (
     UNREADABLE,
+    Reads,
     consistency_problems,
     crc_matches,
     find_data,
@@ -209,17 +210,18 @@ def inspect(
     *,
     defer_digest: bool = False,
     address: str = "",
+    reads: Reads | None = None,
 ) -> Backup:
     """Read the backup in a directory; damage is in `problems`, never raised. Raises UnreadableError.
 
     `level`: `none` compares names and sizes only. `digest` also compares the files with the manifest's digests.
     `quick` reads every byte once. `full` also decodes and counts everything. If `stop` returns true, the check ends
-    with an exception. `address`: see `Backup.origin`.
+    with an exception. `address`: see `Backup.origin`. `reads`: of the other backups in this run.
 
     `defer_digest`: `quick` may compare the CRC-32C of the data file in place of its SHA-256. The caller must then send
     the file through `EditedData`, or call `require_digest` before it relies on the data in any other way.
     """
-    about = status(path, follow=True)
+    about, shared = status(path, follow=True), reads or Reads()
     place = (about.st_dev, about.st_ino) if about else None
     content, problems = read_backup_json(path)
     manifest: Manifest | None = None
@@ -241,20 +243,22 @@ def inspect(
     if data and level not in ("none", "digest"):
         known = StreamState(content.get("state") or {}).bytes
         try:
-            report = check_file(data, level, stop, known, moved, hashed=expected is None)
+            report = shared.of_file(
+                data, (level, known), lambda: check_file(data, level, stop, known, moved, hashed=expected is None)
+            )
         except OSError as exc:
             problems.append(wrong_file(data, exc))
         else:
             problems += report.problems
     if manifest is not None:
-        problems += manifest_problems(path, manifest, data, size, report, hashed=level == "digest")
+        problems += manifest_problems(path, manifest, data, size, report, shared, hashed=level == "digest")
     found = Backup(
         path, level, manifest=manifest, data=data, size=size, report=report, problems=tuple(problems), place=place
     )
     found = dataclasses.replace(found, origin=address)
     if expected and report and crc_matches(report, expected):
         found = dataclasses.replace(found, deferred=DeferredDigest(expected.sha256))
-    return concluded(found, content, lambda name: os.path.join(path, name), stop)
+    return concluded(found, content, local_tails(path, shared, stop))
 
 
 def _deferrable(manifest: Manifest | None, data: str) -> FileDigest | None:
@@ -268,10 +272,17 @@ def _deferrable(manifest: Manifest | None, data: str) -> FileDigest | None:
     return entry if entry and entry.crc32c is not None and entry.size >= _WORTH_DEFERRING else None
 
 
-def survey(path: str, level: str, stop: t.Callable[[], bool] | None = None, moved: Moved = ignore) -> Backup:
+def survey(
+    path: str,
+    level: str,
+    stop: t.Callable[[], bool] | None = None,
+    moved: Moved = ignore,
+    *,
+    reads: Reads | None = None,
+) -> Backup:
     """As `inspect`, for a list of many backups that changes nothing. What cannot be read is a problem of its backup."""
     try:
-        found = inspect(path, level, stop, moved)
+        found = inspect(path, level, stop, moved, reads=reads)
     except UnreadableError as exc:
         found = Backup(path, level, problems=(Problem(UNREADABLE, path, str(exc).rstrip(".")),))
         with contextlib.suppress(UnreadableError, InvalidBackupError):
@@ -289,9 +300,7 @@ def survey(path: str, level: str, stop: t.Callable[[], bool] | None = None, move
     return found
 
 
-def concluded(
-    found: Backup, content: Json, data_of: t.Callable[[str], Data], stop: t.Callable[[], bool] | None
-) -> Backup:
+def concluded(found: Backup, content: Json, tails: ReadTail) -> Backup:
     """End a check: compare the archive with `content`, which is backup.json, and read the increments."""
     level, manifest, report, problems = found.level, found.manifest, found.report, list(found.problems)
     if report is not None and content:
@@ -305,7 +314,7 @@ def concluded(
         if level == "full" or (level == "quick" and damaged):
             # With their digests, the increments are as this collection wrote them. Otherwise say what is lost.
             base = not any(one.severity == ERROR and one.place not in TAILS for one in problems)
-            problems += chain_problems(found.path, manifest, data_of, stop, base=base)
+            problems += chain_problems(found, manifest, tails, base=base)
         content = {"config": manifest.config, "state": manifest.state}
     config = content.get("config") or {}
     stream = str(config.get("name") or (manifest.stream if manifest else ""))
@@ -341,38 +350,102 @@ def warnings_of(backup: Backup) -> list[Note]:
 # Checks the increments of a backup, and says which moments are lost with a damaged one.
 
 
-def chain_problems(
-    path: str, manifest: Manifest, data_of: t.Callable[[str], Data], stop: t.Callable[[], bool] | None, *, base: bool
-) -> list[Problem]:
-    """Read every increment. A damaged one makes later moments impossible to restore.
+class Increments(t.NamedTuple):
+    """The intact increments at the start of a file or a chain, and where they end. `problem`: why others are not."""
 
-    `data_of`: a file by its name. `base`: whether the backup that they follow is good.
-    """
+    moments: int
+    last_seq: int
+    time_ns: int = 0
+    problem: Problem | None = None
+
+
+#: `read_increments` for the name of a file, and the last sequence before it.
+ReadTail = t.Callable[[str, int], Increments]
+
+
+def read_increments(name: str, data: Data, after: int, stop: t.Callable[[], bool] | None) -> Increments:
+    """Read a file with increments. Raises UnreadableError."""
     from ..._snapshot.increments.reader import read_moments  # noqa: PLC0415  many runs read only manifests
 
+    found = Increments(0, after)
+    try:
+        for one in read_moments(data, after, stop):
+            found = Increments(found.moments + 1, one.last_seq, one.time_ns)
+    except FormatError as exc:
+        return found._replace(problem=Problem(exc.error, name, exc.message))
+    except OSError as exc:
+        return found._replace(problem=wrong_file(str(data), exc))
+    return found
+
+
+def local_tails(path: str, reads: Reads, stop: t.Callable[[], bool] | None = None) -> ReadTail:
+    """For the backup in a directory."""
+
+    def read(name: str, after: int) -> Increments:
+        file = os.path.join(path, name)
+        return reads.of_file(file, after, lambda: read_increments(name, file, after, stop))
+
+    return read
+
+
+def intact_increments(manifest: Manifest, tails: ReadTail) -> Increments:
+    """Read a chain up to its first damage."""
     chain = manifest.chain or {}
-    after, newest, found = chain["after"], chain["since"], 0
+    found = Increments(0, chain["after"], parse_ns(chain["since"]))
+    for name in tails_of(manifest):
+        own = tails(name, found.last_seq)
+        found = own._replace(moments=found.moments + own.moments, time_ns=own.time_ns or found.time_ns)
+        if found.problem:
+            break
+    return found
+
+
+def last_good_text(time_ns: int, left: int = 0, chain: Json | None = None) -> str:
+    """Names the last good recovery point, as the option before accepts it. `left`: increments of the `chain`."""
+    lost = f"Incremental backups lost: {chain['moments'] - left} of {chain['moments']}. " if chain else ""
+    return f"{lost}The latest usable recovery point is {format_ns(time_ns)}"
+
+
+def chain_problems(backup: Backup, manifest: Manifest, tails: ReadTail, *, base: bool) -> list[Problem]:
+    """Read every increment. A damaged one makes later moments impossible to restore.
+
+    `base`: whether the backup that they follow is good.
+    """
+    chain = manifest.chain or {}
     if not base:
-        count = chain["moments"]
         text = (
-            f"the full backup is unusable, so its incremental backups ({count}) and all recovery points since "
-            f"{newest} are lost"
+            f"the full backup is unusable, so its incremental backups ({chain['moments']}) and all recovery points "
+            f"since {chain['since']} are lost"
         )
-        older = _older_set(path)
+        older = _older_set(backup.path)
         return [
             Problem("chain_lost", tails_of(manifest)[0], f"{text}. Try the older backup set {older}" if older else text)
         ]
-    for name in tails_of(manifest):
-        try:
-            for one in read_moments(data_of(name), after, stop):
-                after, newest, found = one.last_seq, format_ns(one.time_ns), found + 1
-        except (FormatError, OSError) as exc:
-            file = os.path.join(path, name)
-            cause = Problem(exc.error, name, exc.message) if isinstance(exc, FormatError) else wrong_file(file, exc)
-            lost = f"Incremental backups lost: {chain['moments'] - found} of {chain['moments']}"
-            text = f"{cause.message}. {lost}. The latest usable recovery point is {newest}"
-            return [Problem(cause.id, name, text)]
-    return []
+    found = intact_increments(manifest, tails)
+    if found.problem is None:
+        return []
+    if not backup.data:
+        return [found.problem]  # In an object store, the earlier sets show what is left.
+    moments, time_ns = max((found.moments, found.time_ns), _in_older_set(backup, found))
+    text = f"{found.problem.message}. {last_good_text(time_ns, moments, chain)}"
+    return [dataclasses.replace(found.problem, message=text)]
+
+
+def _in_older_set(backup: Backup, found: Increments) -> tuple[int, int]:
+    """The count and the time of the increments that an earlier set still has. Joining small files copies them."""
+    above, stream = os.path.split(os.path.realpath(backup.path))
+    (account, own), reads = os.path.split(above), Reads()
+    names = sorted(filter(_SET.fullmatch, os.listdir(account)), reverse=True) if _SET.fullmatch(own) else ()
+    for path in (os.path.join(account, name, stream) for name in names if name < own):
+        with contextlib.suppress(OSError):
+            older = inspect(path, "none")
+            if not (older.valid and older.manifest):
+                continue
+            if not older.manifest.chain or older.manifest.recovery_ns <= found.time_ns:
+                break
+            if not (theirs := intact_increments(older.manifest, local_tails(path, reads))).problem:
+                return theirs.moments, theirs.time_ns
+    return 0, 0
 
 
 def _older_set(path: str) -> str:

@@ -56,7 +56,10 @@ def check_backups(
     """
     begun, chosen = clock(), list(readers)
     if not share.everything:
-        chosen = [path for _time, path in sorted(map(_age_key, check_backups(readers)))]
+        ages = {one.backup.path: one.checked.time if one.checked else "" for one in check_backups(readers)}
+        # Among equals, the newest set comes first: most restores need it.
+        chosen.sort(key=lambda path: os.path.basename(os.path.dirname(path)), reverse=True)
+        chosen.sort(key=ages.__getitem__)
         chosen = chosen[: math.ceil((share.fraction or 1) * len(chosen))]
     sizes = {path: readers[path].size(path) for path in chosen}
     meter.plan(list(sizes.values()))
@@ -81,7 +84,3 @@ def check_backups(
 def _with_past(backup: Backup) -> CheckResult:
     checked = last_check(backup)
     return CheckResult(with_known_damage(backup, checked), checked)
-
-
-def _age_key(looked: CheckResult) -> tuple[str, str]:
-    return (looked.checked.time if looked.checked else "", looked.backup.path)

@@ -7,11 +7,13 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import os
+import threading
 import typing as t
 
 from ..._base.files import BACKUP_FILE, UnreadableError, read_bytes, read_error, why
-from ..._base.lookup import exists, is_regular
+from ..._base.lookup import exists, is_regular, status
 from ..._nats.model import Json
 from ..._snapshot.check.consistency import check_directory_consistency
 from ..._snapshot.report import WARNING, Problem, SnapshotReport
@@ -20,6 +22,29 @@ from ..local.directory import BACKUP_JSON, BASE_JSON, DATA_V1, DATA_V2, TAILS
 from ..manifest import FileDigest, Manifest, digest_of
 
 UNREADABLE = "unreadable"
+T = t.TypeVar("T")
+
+
+class Reads:
+    """What a run has found in files that several backups share. So it reads each of them once. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._found: dict[t.Hashable, t.Any] = {}
+        self._reading: dict[t.Hashable, threading.Lock] = {}
+
+    def once(self, key: t.Hashable, read: t.Callable[[], T]) -> T:
+        """The result of the first call with this key that did not raise."""
+        with self._reading.setdefault(key, threading.Lock()):
+            if key not in self._found:
+                self._found[key] = read()
+            return t.cast("T", self._found[key])
+
+    def of_file(self, path: str, purpose: t.Hashable, read: t.Callable[[], T]) -> T:
+        """The same for a local file. Sets share it through hard links."""
+        found = status(path)
+        if found is None or found.st_nlink < 2:
+            return read()
+        return self.once((found.st_dev, found.st_ino, found.st_size, found.st_mtime_ns, purpose), read)
 
 
 def wrong_digest(name: str) -> Problem:
@@ -78,7 +103,7 @@ def consistency_problems(recorded: int, report: SnapshotReport, content: Json) -
 
 
 def manifest_problems(
-    path: str, manifest: Manifest, data: str, size: int, report: SnapshotReport | None, *, hashed: bool
+    path: str, manifest: Manifest, data: str, size: int, report: SnapshotReport | None, reads: Reads, *, hashed: bool
 ) -> t.Iterator[Problem]:
     """Where the files of a directory differ from the manifest. `hashed`: also hash the data file.
 
@@ -103,7 +128,7 @@ def manifest_problems(
             sha256 = expected.sha256
         else:
             try:
-                sha256 = digest_of(file_path).sha256
+                sha256 = reads.of_file(file_path, "digest", functools.partial(digest_of, file_path)).sha256
             except OSError as exc:
                 yield wrong_file(file_path, exc)
                 continue

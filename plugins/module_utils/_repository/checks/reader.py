@@ -8,27 +8,39 @@ from __future__ import annotations
 
 import abc
 import contextlib
+import dataclasses
 import os
 import typing as t
 
 from ..._base.files import UnreadableError, bytes_in
+from ..._base.locks import hold
 from ..._base.lookup import is_dir, names_in
 from ..._base.notes import Note
 from ..._base.threads import processors
+from ..._base.times import format_time
 from ..._nats.model import Json
 from ..._snapshot.data import Moved, ignore
+from ..._snapshot.report import ERROR, Problem
 from ..errors import NewerVersionError
-from ..local.damage import loss_warnings
+from ..local.damage import loss_warnings, rebuilt
+from ..local.directory import TAILS
 from ..local.prune import pin_of
 from ..local.repository import DirectoryRepository
+from ..local.retention import in_window
+from ..local.set_file import Member
 from ..local.sets import LATEST, BackupSet, holds_sets, listed_sets, newest, refuse_unreadable, sets_of
 from ..local.wrong_path import below
+from ..manifest import Manifest
 from ..prune import DAMAGED_PIN
 from ..repository import Repository, Stop
-from .backup import Backup, inspect, survey
+from .backup import Backup, inspect, intact_increments, local_tails, survey
+from .files import Reads
 from .overview import Overview
-from .records import DrillRecord, save_check, save_drill
+from .records import DrillRecord, known_damage, last_check, save_check, save_drill
 from .summary import account_in, set_json
+
+# A continuous backup removes only its last few sets, unless a run holds them.
+_HELD = 5
 
 
 class Query(t.NamedTuple):
@@ -40,11 +52,26 @@ class Query(t.NamedTuple):
     data: bool = False
     #: Record the results.
     write: bool = False
+    #: Also the earlier backups that restores within the recovery window need.
+    window: bool = False
 
     @property
     def selects(self) -> bool:
         """Whether it says what a restore would take, and so must be complete. A full list shows backups as they are."""
         return bool(self.set or self.before or self.newest_only)
+
+
+def window_sets(sets: t.Sequence[BackupSet]) -> list[BackupSet]:
+    """The sets of the recovery window, the damaged ones next to them, and the newest one."""
+    needed = {one.name for one in in_window(sets)}
+    last = max((one.name for one in sets if one.whole), default="")
+    return [
+        one
+        for number, one in enumerate(sets)
+        if one.name in needed
+        or one.name == last
+        or (one.damaged and any(other.name in needed for other in sets[max(number - 1, 0) : number + 2]))
+    ]
 
 
 class BackupReader:
@@ -56,6 +83,7 @@ class BackupReader:
         self.warnings: list[Note] = []
         #: The sets that were opened, by their addresses.
         self.known: dict[str, BackupSet | None] = {}
+        self._reads = Reads()
 
     def threads(self, level: str) -> int:
         """How many backups to read at once. Threads only slow each other down if no data is read."""
@@ -71,7 +99,7 @@ class BackupReader:
 
     def check(self, path: str, level: str = "none", stop: Stop | None = None, moved: Moved = ignore) -> Backup:
         """As `inspect`, and record the result of a full check."""
-        backup = self._read(path, level, stop, moved)
+        backup = self._read(path, level, stop, moved, reads=self._reads)
         if self._write and level == "full" and backup.data and (warning := save_check(backup)):
             self.warnings.append(warning)
         return backup
@@ -116,6 +144,14 @@ class RepositoryReader(BackupReader, abc.ABC):
         """The sets as jetstream_backup_info returns them, the oldest first. Call it after the checks."""
 
     @abc.abstractmethod
+    def history(self, *, window: bool = False) -> t.Iterator[tuple[Manifest, Member]]:
+        """Every retained backup without known damage, and the intact beginning of each damaged chain.
+
+        It includes earlier chains and deleted streams, but no set that this run has no key or permission for.
+        `window`: beyond the newest `READ_WHOLE` backups, only those of `window_sets`. Call it after the checks.
+        """
+
+    @abc.abstractmethod
     def overview(self, page: Overview) -> Json:
         """The account as the report shows it. Adds its size to that of the `page`."""
 
@@ -130,14 +166,64 @@ class DirectoryReader(RepositoryReader):
 
     repository: DirectoryRepository
 
+    def __init__(self, repository: Repository, query: Query) -> None:
+        super().__init__(repository, query)
+        #: The errors in each backup that this run has checked.
+        self._errors: dict[str, list[Problem]] = {}
+
+    def check(self, path: str, level: str = "none", stop: Stop | None = None, moved: Moved = ignore) -> Backup:
+        backup = super().check(path, level, stop, moved)
+        if level != "none":
+            self._errors[path] = [one for one in backup.problems if one.severity == ERROR]
+        return backup
+
+    def history(self, *, window: bool = False) -> t.Iterator[tuple[Manifest, Member]]:
+        sets, seen = listed_sets(self.repository.path), set[str]()
+        required = {one.name for one in (window_sets(sets) if window else sets)}
+        for one in (rebuilt(one) for one in reversed(sets) if one.name in required or not one.unread):
+            for name, member in one.streams.items():
+                # The newest set with a backup has confirmed it last.
+                if not member.digest or member.digest in seen:
+                    continue
+                backup = survey(os.path.join(one.path, name), "none")
+                backup = dataclasses.replace(backup, problems=(*backup.problems, *self._errors.get(backup.path, ())))
+                if backup.manifest and not known_damage(backup):
+                    seen.add(member.digest)
+                    yield backup.manifest, member
+                elif part := self._intact_part(backup):
+                    yield part, dataclasses.replace(member, current_at="")
+
+    def _intact_part(self, backup: Backup) -> Manifest | None:
+        """The manifest of a chain with the times of its last good increment. Only the increments show which that is."""
+        manifest, checked = backup.manifest, last_check(backup)
+        errors = [one for one in backup.problems if one.severity == ERROR]
+        if not (manifest and manifest.chain) or any(one.place not in TAILS for one in errors):
+            return None
+        if checked and "chain_lost" in checked.problems:
+            return None
+        with contextlib.suppress(UnreadableError):
+            if (found := intact_increments(manifest, local_tails(backup.path, self._reads))).problem:
+                chain = {**manifest.chain, "moments": found.moments, "time_ns": found.time_ns}
+                return dataclasses.replace(manifest, chain=chain, started_at=format_time(found.time_ns))
+        return None
+
     def backups(self) -> list[str]:
+        found = set(self._selected())
+        if self._query.window:
+            sets = [one for one in window_sets(listed_sets(self.repository.path)) if one.name < self.used]
+            for one in sets[-_HELD:]:
+                hold(one.path)
+            found.update(_members(sets))
+        return sorted(found)
+
+    def _selected(self) -> list[str]:
         query = self._query
         if query.set or query.before:
             parts = self.repository.select(query.set, query.before)
             self.used = parts[-1][0].name
             return sorted(os.path.join(one.path, name) for one, names in parts for name in names)
         if not query.newest_only:
-            return sorted(below(self.repository.path))
+            return list(below(self.repository.path))
         # Also the streams that only older sets have.
         found: dict[str, str] = {}
         refuse_unreadable(sets := self.repository.sets())
@@ -152,6 +238,12 @@ class DirectoryReader(RepositoryReader):
         # A set that cannot be read says nothing against the selected ones.
         self.lost += loss_warnings(one for one in sets if not one.unreadable)
         self.warnings += loss_warnings(one for one in sets if one.unreadable)
+        if self._query.data and (self._query.window or not self._query.selects):
+            self.lost += (
+                Note("repository_damaged", _without_file(one), cause="set_unusable")
+                for one in window_sets(sets)
+                if one.damaged and not one.gone
+            )
         named = newest([one for one in sets if not one.unreadable])
         first = None if named and any(one.unreadable and one.name > named.name for one in sets) else named
         for one in ([named] if named else sets[-1:]) if self._query.newest_only else sets:
@@ -166,3 +258,16 @@ class DirectoryReader(RepositoryReader):
     def overview(self, page: Overview) -> Json:
         path = self.repository.path
         return page.with_sets(path) if holds_sets(path) else page.plain(path)
+
+
+def _members(sets: t.Iterable[BackupSet]) -> t.Iterator[str]:
+    """The directories of the backups in these sets."""
+    for one in map(rebuilt, sets):
+        yield from (os.path.join(one.path, name) for name, member in one.streams.items() if member.digest)
+
+
+def _without_file(one: BackupSet) -> str:
+    return (
+        f"Backup set {one.path} is unusable ({one.unfinished_reason}). Point-in-time restores still use its stream "
+        "backups. Retention keeps the directory, so remove it once you no longer need them."
+    )

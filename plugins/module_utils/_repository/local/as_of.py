@@ -17,17 +17,18 @@ import os
 import typing as t
 
 from ..._base.locks import hold
-from ..._base.times import parse_ns
-from ..._nats.model import Json
 from ..._snapshot.states import time_ns
 from ..errors import InvalidBackupError, PathError
 from ..manifest import Manifest, load_manifest
 from ..window import CHAIN_ENDED, FAILED, HISTORY_MISSING, Behind, span_of, time_text
+from . import damage
 from .set_file import Member
 from .sets import BackupSet, choose, in_ns
 
 #: Reads the manifests of some streams in a set. It leaves out those that are damaged.
 Manifests = t.Callable[[BackupSet, t.AbstractSet[str]], t.Mapping[str, Manifest]]
+#: Whether the backup of a stream in a set has no known damage.
+IsIntact = t.Callable[[BackupSet, str], bool]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -48,7 +49,8 @@ class AsOf:
 
 def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
     """The backups for a moment. Raises PathError if nothing reaches back to it."""
-    later = [one for one in sets if one.finished_ns > in_ns(before)]
+    # A rebuilt set has backups that can reach the time, but it cannot say which streams existed.
+    later = [one for one in map(damage.rebuilt, sets) if one.finished_ns > in_ns(before)]
     chosen, missing = None, None
     try:
         chosen = choose(sets, path, before=before)
@@ -65,6 +67,7 @@ def backups_at(
     later: t.Iterable[BackupSet],
     before: str,
     fetch: t.Callable[[BackupSet, t.AbstractSet[str]], None] = lambda _set, _streams: None,
+    is_intact: IsIntact = damage.is_intact,
 ) -> AsOf | None:
     """The same, given the sets around the moment; `None` if nothing reaches back to it. `fetch` provides manifests."""
 
@@ -76,7 +79,7 @@ def backups_at(
                 found[name] = load_manifest(os.path.join(one.path, name))
         return {name: manifest for name, manifest in found.items() if manifest}
 
-    search = Search(chosen, later, in_ns(before), manifests)
+    search = Search(chosen, later, in_ns(before), manifests, is_intact)
     held = search.held()
     if not (chosen or held):
         return None
@@ -92,6 +95,7 @@ class _Candidate(t.NamedTuple):
     set: BackupSet
     manifest: Manifest
     member: Member
+    intact: bool
 
     @property
     def last(self) -> int:
@@ -102,10 +106,16 @@ class Search:
     """For each stream, finds the first backup that reaches a time, or else the last one from before it.
 
     `chosen`: the newest set from before the time. `later`: the others, the oldest first; few of them are read.
+    A damaged backup yields only to an intact one that reaches the time. Otherwise its restore says what is left.
     """
 
     def __init__(
-        self, chosen: BackupSet | None, later: t.Iterable[BackupSet], time_ns: int, manifests: Manifests
+        self,
+        chosen: BackupSet | None,
+        later: t.Iterable[BackupSet],
+        time_ns: int,
+        manifests: Manifests,
+        is_intact: IsIntact,
     ) -> None:
         self._chosen, self._time_ns = chosen, time_ns
         self._best: dict[str, _Candidate] = {}
@@ -118,20 +128,23 @@ class Search:
             members = {name: member for name, member in one.streams.items() if member.digest}
             wanted = set()
             for name in filter(self._is_open, members):
-                if name in self._best and self._best[name].member.digest == members[name].digest:
-                    self._best[name] = self._best[name]._replace(member=members[name])
+                if (best := self._best.get(name)) and best.intact and best.member.digest == members[name].digest:
+                    self._best[name] = best._replace(member=members[name])
                 else:
                     wanted.add(name)
             found = manifests(one, wanted)
             self._unreadable.update(dict.fromkeys(wanted - found.keys(), one))
             for name, manifest in found.items():
-                self._consider(name, _Candidate(one, manifest, members[name]))
+                self._consider(name, _Candidate(one, manifest, members[name], is_intact(one, name)))
             # A set that was fetched for some streams says nothing of the others.
             if members and one.complete and not any(map(self._is_open, members)):
                 break
 
     def _is_open(self, name: str) -> bool:
-        return name not in self._passed and not (name in self._best and self._best[name].last >= self._time_ns)
+        return name not in self._passed and not (self._reaches(name) and self._best[name].intact)
+
+    def _reaches(self, name: str) -> bool:
+        return name in self._best and self._best[name].last >= self._time_ns
 
     def _consider(self, name: str, one: _Candidate) -> None:
         at, manifest = self._time_ns, one.manifest
@@ -139,6 +152,8 @@ class Search:
             self._existed.add(name)
         if one.set is not self._chosen and span_of(manifest).first > at:
             self._passed.add(name)
+        elif self._reaches(name) and not (one.intact and one.last >= at):
+            return
         # A snapshot that was being transferred at that time can have later messages.
         elif one.set is self._chosen or manifest.chain or not one.last < at < in_ns(manifest.finished_at):
             self._best[name] = one
@@ -170,44 +185,3 @@ class Search:
                     reached, CHAIN_ENDED if one.manifest.chain and name in self._passed else HISTORY_MISSING
                 )
         return found
-
-
-# ------------------------------------------------------------
-# Says which moments of a stream its backups can restore, and which are gaps.
-
-
-def restorable(backups: t.Iterable[Json]) -> list[Json]:
-    """The ranges and gaps of each stream. `backups`: as from jetstream_backup_info. Damaged ones do not count."""
-    found: dict[tuple[str, str], list[Json]] = {}
-    for one in backups:
-        if one["valid"] and one.get("started_at"):
-            account = str(one.get("account_name") or one.get("account") or "")
-            found.setdefault((account, str(one["stream"])), []).append(_range(one))
-    answer = []
-    for (account, stream), ranges in sorted(found.items()):
-        joined = _joined(ranges)
-        gaps = [{"from": one["to"], "to": other["from"]} for one, other in zip(joined, joined[1:])]
-        answer.append({"account": account, "stream": stream, "ranges": joined, "gaps": gaps})
-    return answer
-
-
-def _range(one: Json) -> Json:
-    """From when a backup began to when it last was what the stream is.
-
-    Between two increments, every stream lacks the messages that came and went. Where acknowledgements delete messages,
-    that is the rule, and `exact` is false.
-    """
-    ends = max(one["started_at"], one.get("current_at") or one["started_at"], key=parse_ns)
-    exact = not one.get("increments") or one["config"].get("retention", "limits") == "limits"
-    return {"from": one.get("since") or one["started_at"], "to": ends, "exact": exact}
-
-
-def _joined(ranges: t.Iterable[Json]) -> list[Json]:
-    joined: list[Json] = []
-    for one in sorted(ranges, key=lambda each: (parse_ns(each["from"]), parse_ns(each["to"]))):
-        last = joined[-1] if joined else None
-        if last is None or parse_ns(one["from"]) > parse_ns(last["to"]):
-            joined.append(dict(one))
-            continue
-        last.update(to=max(last["to"], one["to"], key=parse_ns), exact=last["exact"] and one["exact"])
-    return joined

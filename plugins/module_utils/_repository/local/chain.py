@@ -11,14 +11,15 @@ import os
 import typing as t
 
 from ..._base.files import UnreadableError
-from ..._base.times import format_ns
-from ..._nats.model import Json
+from ..._base.times import format_ns, parse_ns
+from ..._nats.model import Json, StreamState
+from ..._nats.unfinished import application_config
 from ..._snapshot.errors import FormatError
 from ..._snapshot.report import ERROR, WARNING
 from ..checks.backup import Backup
 from ..checks.files import read_backup_json
 from ..manifest import ConsumerRecord, Manifest, SourceRecord, tails_of, up_to
-from .directory import BASE_JSON
+from .directory import BASE_JSON, TAILS
 
 if t.TYPE_CHECKING:
     from ..._snapshot.increments.chain import ChainSnapshot
@@ -66,8 +67,12 @@ def _before_increments(backup: Backup, snapshot: ChainSnapshot, chain: Json) -> 
     base, problems = read_backup_json(backup.path)
     if problems:
         raise FormatError(problems[0].id, problems[0].message, BASE_JSON)
+    return dataclasses.replace(snapshot, config=base["config"], records=_base_consumers(snapshot, chain))
+
+
+def _base_consumers(snapshot: Snapshot, chain: Json) -> tuple[Json, ...]:
     records = (vars(ConsumerRecord.archived(one.name, one.config, summed(one.state))) for one in snapshot.consumers)
-    return dataclasses.replace(snapshot, config=base["config"], records=(*records, *chain.get("consumers", ())))
+    return (*records, *chain.get("consumers", ()))
 
 
 def summed(state: Json) -> Json:
@@ -86,18 +91,44 @@ def without_later_damage(backup: Backup, until_ns: int | None, stop: Stop | None
     damaged = {one.place for one in backup.problems if one.severity == ERROR}
     if until_ns is None or not damaged or not damaged.issubset(tails):
         return backup
+    manifest = t.cast("Manifest", backup.manifest)
+    excused = dataclasses.replace(
+        backup, problems=tuple(dataclasses.replace(one, severity=WARNING) for one in backup.problems)
+    )
     try:
         snapshot = open_backup(backup, backup.data, until_ns, stop)
     except UnreadableError:
         raise
     except (FormatError, OSError):
-        return backup
+        return _full_backup(excused, stop) if until_ns == parse_ns(manifest.since) else backup
     # The last file has its own checksums up to the moment. The files before it are needed completely.
     if snapshot.ends_ns < until_ns or damaged.intersection(tails[: len(snapshot.tails) - 1]):
         return backup
-    return dataclasses.replace(
-        backup, problems=tuple(dataclasses.replace(one, severity=WARNING) for one in backup.problems)
+    return excused
+
+
+def _full_backup(backup: Backup, stop: Stop | None) -> Backup:
+    """A chain without its increments."""
+    from ..._snapshot.reader import open_snapshot  # noqa: PLC0415  few runs need it, and it loads slowly
+
+    manifest, base = t.cast("Manifest", backup.manifest), read_backup_json(backup.path)[0]
+    chain, state = manifest.chain or {}, StreamState(base["state"])
+    records = _base_consumers(open_snapshot(backup.data, stop, state.bytes), chain)
+    full = dataclasses.replace(
+        manifest,
+        files=tuple(one for one in manifest.files if one.name not in TAILS),
+        config=base["config"],
+        state=state,
+        exact=False,
+        consumers=tuple(map(ConsumerRecord.load, records)),
+        started_at=chain["since"],
+        finished_at=chain["since"],
+        chain=None,
+        deleted=None,
+        sources=tuple(SourceRecord(**one) for one in chain.get("sources", ())),
     )
+    vars(full)["digest"] = manifest.digest  # it still identifies the files in the directory
+    return dataclasses.replace(backup, config=application_config(base["config"]), state=state, manifest=full)
 
 
 def lies_between(snapshot: ChainSnapshot, manifest: Manifest) -> Json:

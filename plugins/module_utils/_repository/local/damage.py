@@ -13,14 +13,17 @@ import time
 import typing as t
 
 from ..._base.files import UnreadableError
-from ..._base.lookup import is_dir, is_empty
+from ..._base.lookup import is_dir, is_empty, subdirectories
 from ..._base.notes import Note
 from ..._base.text import listing
+from ..._base.times import format_time
 from ..._snapshot.report import WARNING, Problem
-from ..checks.backup import Backup
+from ..checks.backup import Backup, survey
+from ..checks.records import known_damage
 from ..errors import InvalidBackupError
+from ..manifest import Manifest, load_manifest
 from .directory import os_errors
-from .set_file import SetFile, load
+from .set_file import Member, SetFile, load
 from .sets import LATEST, BackupSet, Unread
 
 REASON = "the directory is empty, because the nats CLI does not back up memory streams"
@@ -61,6 +64,25 @@ def lost_streams(one: BackupSet) -> list[str]:
         for name, member in members.items()
         if member.status in ("current", "carried") and not is_dir(os.path.join(one.path, name))
     )
+
+
+def is_intact(one: BackupSet, stream: str) -> bool:
+    """Whether neither the sizes of its files nor recorded results show damage in a backup."""
+    return not known_damage(survey(os.path.join(one.path, stream), "none"))
+
+
+def rebuilt(one: BackupSet) -> BackupSet:
+    """A set that has lost its file, as far as its manifests describe it. Other sets are returned as they are."""
+    found: dict[str, Manifest] = {}
+    for path in subdirectories(one.path) if one.damaged else ():
+        with contextlib.suppress(InvalidBackupError, UnreadableError):
+            if manifest := load_manifest(path):
+                found[os.path.basename(path)] = manifest
+    if not found:
+        return one
+    members = {name: Member("current", manifest.digest) for name, manifest in found.items()}
+    finished = format_time(max(manifest.recovery_ns for manifest in found.values()) + 1)
+    return dataclasses.replace(one, about=SetFile("", finished, False, members))
 
 
 def loss_warnings(sets: t.Iterable[BackupSet]) -> list[Note]:

@@ -41,7 +41,7 @@ def open_data(backup: Backup) -> t.Iterator[int]:
     try:
         known = backup.manifest
         manifest = load_manifest(backup.path, known) if known and not backup.derived else known
-        if os.fstat(descriptor).st_size != backup.size or manifest != known:
+        if os.fstat(descriptor).st_size != backup.size or (manifest and manifest.digest) != (known and known.digest):
             raise _exchanged(backup)
         yield descriptor
     finally:

@@ -30,7 +30,7 @@ from .directory import MANIFEST, os_errors
 from .lock_file import LockFile
 from .prune import DirectoryRetention, pin_of
 from .safety import SafetyDirectory, default_root
-from .sets import BackupSet, choose, is_set_name, listed_sets, parse_moment, sets_of
+from .sets import BackupSet, begun_by, choose, is_set_name, listed_sets, sets_of
 from .stream_directory import directory_of
 from .writer import DirectoryWriter
 from .wrong_path import below
@@ -55,8 +55,8 @@ class DirectoryRepository(Repository):
         return self._listed
 
     def skipped(self, used: str, before: str = "") -> list[BackupSet]:
-        newer = (one for one in self._listed if one.damaged and one.name > used)
-        return [one for one in newer if not before or parse_moment(one.name) <= parse_moment(before)]
+        sets = begun_by(self._listed, before) if before else self._listed
+        return [one for one in sets if one.damaged and one.name > used]
 
     def copies(self, listed: t.Container[str] | None = None) -> list[LastCopy]:
         if listed is not None:

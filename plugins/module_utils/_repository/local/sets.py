@@ -145,7 +145,9 @@ def listed_sets(path: str) -> list[BackupSet]:
         try:
             require_readable(directory)
             about = load(directory) if listed < READ_WHOLE else load_head(directory)
-            found.append(BackupSet(name, directory, about, marked=not about and mark_of(name) in there))
+            # A continuous backup can have begun to remove it since the listing.
+            marked = not about and (mark_of(name) in there or f"{name}.json" in there)
+            found.append(BackupSet(name, directory, about, marked=marked))
             listed += 0 if found[-1].unread else len(found[-1].streams)
         except InvalidBackupError as exc:
             found.append(BackupSet(name, directory, trouble=exc.message, newer=isinstance(exc, NewerBackupError)))
@@ -205,9 +207,18 @@ def held_backup(path: str) -> str:
     return path if os.path.dirname(path) == above else os.path.join(above, name)
 
 
+def begun_by(sets: t.Sequence[BackupSet], before: str) -> list[BackupSet]:
+    """The sets whose names are not after a server time. One without a file has the clock of the one before it."""
+    found, offset = [], next((one.about.timing.clock_offset for one in sets if one.about), 0)
+    for one in sets:
+        offset = one.about.timing.clock_offset if one.about else offset
+        found += [one] if in_ns(one.name) + offset <= in_ns(before) else []
+    return found
+
+
 def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) -> BackupSet:
     if before:
-        refuse_newer_set([one for one in sets if parse_moment(one.name) <= parse_moment(before)])
+        refuse_newer_set(begun_by(sets, before))
     else:
         refuse_newer_set([one for one in sets if wanted in (LATEST, one.name)])
     whole = [one for one in sets if one.whole]

@@ -18,24 +18,25 @@ from ..._base.directories import remove_path
 from ..._base.files import BACKUP_FILE, MANIFEST_FILE, Kind
 from ..._base.notes import Note
 from ..._base.paths import account_of
+from ..._base.text import listing
 from ..._base.times import now
 from ..._nats.model import Json
 from ..._snapshot.check.file import check_file
 from ..._snapshot.data import Moved, Remote, ignore
 from ..._snapshot.errors import FormatError
-from ..._snapshot.report import Problem, SnapshotReport
+from ..._snapshot.report import ERROR, Problem, SnapshotReport
 from ..._store.place import LOST, MissingObjectError, StoreError, ignoring
-from ..checks.backup import Backup, concluded
+from ..checks.backup import Backup, Increments, concluded, last_good_text, read_increments
 from ..checks.batch import check_backups
-from ..checks.files import parse_backup_json
+from ..checks.files import Reads, parse_backup_json
 from ..checks.overview import Overview, as_member, describe_account
-from ..checks.reader import Query, RepositoryReader
+from ..checks.reader import Query, RepositoryReader, window_sets
 from ..checks.records import DrillRecord, FullCheck, check_of, damaged_file, last_check, why_suspect
 from ..checks.summary import describe, describe_set, set_json, totals
 from ..errors import InvalidBackupError, NewerBackupError, NewerVersionError
 from ..local.directory import BACKUP_JSON, BASE_JSON, CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST
-from ..local.set_file import SetFile
-from ..local.sets import LATEST, BackupSet
+from ..local.set_file import Member, SetFile
+from ..local.sets import LATEST, BackupSet, parse_moment, set_name
 from ..local.stream_directory import directory_of
 from ..local.vanished import vanished_json
 from ..manifest import FileDigest, Manifest
@@ -43,7 +44,9 @@ from ..prune import Pin
 from ..repository import Stop
 from . import layout
 from .evidence import VERIFIED, sha256
+from .history import LastGood
 from .index import Files
+from .journal import Journal, marker_key, set_key
 from .outline import download
 from .parallel import REQUESTS
 from .repository import StoreRepository
@@ -57,6 +60,7 @@ _DIFFERS = "digest_differs"
 _DAMAGE = (*LOST, "wrong_key")
 #: Recipients, files and level.
 _Key = tuple[tuple[str, ...], Files, str]
+T = t.TypeVar("T")
 
 
 class StoreReader(RepositoryReader):
@@ -70,13 +74,14 @@ class StoreReader(RepositoryReader):
     def __init__(self, repository: StoreRepository, query: Query, heads: t.Sequence[layout.SetHead]) -> None:
         super().__init__(repository, query)
         self._store, self._account = repository.store, repository.account
-        self._heads = heads[-1:] if query.newest_only else heads
+        self._all_heads, self._heads = heads, heads[-1:] if query.newest_only else heads
         self.opens = bool(query.data or query.set or query.before)
         #: Why sets could not be opened, by their names.
         self._trouble: dict[str, str] = {}
         # A backup is read once, also if several sets share it.
         self._done: dict[_Key, Backup] = {}
-        self._reading: dict[_Key, threading.Lock] = {}
+        #: The earlier points of journals, each with the streams whose chains end there.
+        self._earlier: dict[str, Source] = {}
         self._recording, self._saved = threading.Lock(), time.monotonic()
         self._exists = functools.cache(self._set_exists)
         #: The kind of the results that this run has recorded.
@@ -85,16 +90,20 @@ class StoreReader(RepositoryReader):
     def backups(self) -> list[str]:
         query, repository = self._query, self.repository
         if not self.opens:
+            for head in (one for one in self._heads if one.trouble):
+                self._unusable(head.name, head.trouble)
             return []
         repository.keys()  # An unusable key is refused also if these sets need none.
         parts: dict[str, t.Sequence[str] | None] = dict.fromkeys(one.name for one in self._heads)
         if query.before:
             parts = {one.name: streams for one, streams in repository.select("", query.before)}
+            self.used = min(parts)
         elif query.set:
             # A continuous backup can have added a set since the listing.
-            parts = {
-                repository.source(self._heads[-1].name if query.set == LATEST else query.set, choose).about.name: None
-            }
+            latest = query.set == LATEST
+            parts = {self._heads[-1].name if latest else repository.source(query.set, choose).about.name: None}
+        if query.window:
+            parts = dict.fromkeys(sorted({*self._window(), *parts}))
         found = []
         for name, streams in parts.items():
             try:
@@ -102,12 +111,56 @@ class StoreReader(RepositoryReader):
             except StoreError as exc:
                 # In a check, a set that cannot be opened hides no other.
                 if not query.data or exc.error not in LOST:
-                    raise
+                    raise repository.with_last_good(exc, name) from None
                 if self._set_exists(name):
-                    self._trouble[name] = exc.message
-                    text = f"Backup set {name} of account {self._account} cannot be restored. {exc.message}"
-                    self.lost.append(Note("repository_damaged", text, cause="set_unusable"))
+                    self._unusable(name, repository.with_last_good(exc, name).message)
+        return found + (self._earlier_chains(parts) if self._reads_history else [])
+
+    @property
+    def _reads_history(self) -> bool:
+        return self._query.window or not self._query.selects
+
+    def _window(self) -> list[str]:
+        sets = (BackupSet(one.name, "") if one.trouble else self._as_set(one) for one in self._all_heads)
+        return [one.name for one in window_sets(list(sets))]
+
+    def _unusable(self, name: str, why: str) -> None:
+        self._trouble[name] = why
+        text = f"Backup set {name} of account {self._account} cannot be restored. {why}"
+        self.lost.append(Note("repository_damaged", text, cause="set_unusable"))
+
+    def _earlier_chains(self, names: t.Collection[str]) -> list[str]:
+        """The addresses of the backups that end within the journals of these sets."""
+        history, found = self.repository.history, list[str]()
+        for source, streams in history.chains(filter(history.catalog.journal_of, names)):
+            if source.about.name not in self._earlier and source.backup_set.path not in self.known:
+                own = self._earlier[source.about.name] = source.only(streams)
+                self.known[own.backup_set.path] = own.backup_set
+                found += (directory_of(own.backup_set.path, one) for one in streams)
         return found
+
+    def _check_journal(self, journal: Journal) -> None:
+        """Report the entries that are lost. The checks of the backups read only a few of them."""
+        place, catalog = self._store.place, self.repository.history.catalog
+        if (lost := journal.lost_entries()) and self._exists(journal.listed()[-1]):
+            text = (
+                f"{place}: journal entries of a continuous backup are missing or damaged: "
+                f"{listing([journal.key(one) for one in lost], 3)}. Point-in-time restores use the other entries, and "
+                "jetstream_backup_info lists the times that remain restorable."
+            )
+            self.lost.append(Note("repository_damaged", text, cause="journal_entry"))
+        # A run that was killed right after the first entry has not written the head yet.
+        if (journal.derived and journal.end) or journal.id not in catalog.markers:
+            key = set_key(self._account, journal.first) if journal.derived else marker_key(self._account, journal.id)
+            text = (
+                f"{place}: {key} is missing or damaged, or a prune was interrupted. Restores do not need this object. "
+                "The next backup rewrites it, unless the next prune deletes its journal."
+            )
+            self.warnings.append(Note("repository_damaged", text, cause="journal_head"))
+
+    def history(self, *, window: bool = False) -> t.Iterator[tuple[Manifest, Member]]:
+        names = [one.name for one in self._all_heads]
+        return self.repository.history.restorable(names, set(self._window() if window else names))
 
     def _open(self, name: str, streams: t.Sequence[str] | None = None) -> list[str]:
         """The addresses of all or these backups in a set. Raises StoreError, InvalidBackupError."""
@@ -142,7 +195,7 @@ class StoreReader(RepositoryReader):
     def sets(self) -> list[Json]:
         pins, heads, newest = self._pins(), {one.name: one for one in self._heads}, self._heads[-1]
         # Earlier points of a journal are listed only if they are pinned or opened.
-        points = {name for name in (*pins, *map(os.path.basename, self.known)) if name < newest.name}
+        points = {name for name in (*pins, *map(os.path.basename, self._opened())) if name < newest.name}
         for name in () if self._query.newest_only else points - heads.keys():
             with contextlib.suppress(StoreError):  # a pin can outlive its set
                 content = layout.set_bytes(layout.read_set(self._store, self._account, name))
@@ -159,6 +212,10 @@ class StoreReader(RepositoryReader):
             found.append({**entry, "damaged": True, "trouble": self._trouble[name]} if name in self._trouble else entry)
         return found
 
+    def _opened(self) -> list[str]:
+        """The sets that were opened for their own sake."""
+        return [path for path in self.known if os.path.basename(path) not in self._earlier]
+
     def _pins(self) -> dict[str, Pin]:
         """Restores depend on the list of sets, so it does without pins that cannot be read. A prune reports them."""
         try:
@@ -172,7 +229,7 @@ class StoreReader(RepositoryReader):
         about = SetFile(
             account_of(self._account), head.finished_at, head.complete, {}, head.checked, timing=head.timing
         )
-        return BackupSet(head.name, f"{self.repository.address}/{head.name}", about)
+        return BackupSet(head.name, f"{self.repository.address}/{head.name}", about, head.trouble)
 
     def overview(self, page: Overview) -> Json:
         """Only the newest set shows its streams, and counts for the size."""
@@ -201,7 +258,8 @@ class StoreReader(RepositoryReader):
         }
 
     def _backup(self, path: str) -> tuple[Source, Files]:
-        source = self.repository.source(path.split("/")[-2])
+        name = path.split("/")[-2]
+        source = self._earlier.get(name) or self.repository.source(name)
         return source, source.index().streams[os.path.basename(path)]
 
     def threads(self, level: str) -> int:
@@ -211,20 +269,34 @@ class StoreReader(RepositoryReader):
         return sum(file.size for file in self._backup(path)[1])
 
     def remains(self, path: str) -> bool:
-        return self._exists(path.split("/")[-2])
+        about = self._backup(path)[0].about
+        return self._exists(about.point.journal.listed()[-1] if about.point else about.name)
 
     def check(self, path: str, level: str = "none", stop: Stop | None = None, moved: Moved = ignore) -> Backup:
         source, files = self._backup(path)
         key = (source.about.recipients, files, level)
-        with self._reading.setdefault(key, threading.Lock()):
-            if key not in self._done:
-                backup = self._done[key] = _inspect(_Objects(source, files), path, level, stop, moved)
-                # A backup to a store reads no old data, so it also depends on quick checks to learn of damage.
-                if level == "full" or (level == "quick" and not backup.valid):
-                    self._record_backup(backup, CHECKED, vars(check_of(backup)), damage=not backup.valid)
+        if (point := source.about.point) and level != "none" and self._reads_history:
+            self._reads.once(point.journal.id, lambda: self._check_journal(point.journal))
+        self._done[key] = self._reads.once(key, lambda: self._check(path, level, stop, moved))
         with self._recording:
             notes = self.repository.results.notes(source, files)
         return dataclasses.replace(self._done[key], path=path, notes=notes)
+
+    def _check(self, path: str, level: str, stop: Stop | None, moved: Moved) -> Backup:
+        (source, files), history, since = self._backup(path), self.repository.history, ""
+        backup = _inspect(_Objects(source, files, self._reads), path, level, stop, moved)
+        if not backup.valid:
+            with self._recording:
+                history.distrust(source, damaged_file(backup, files))
+                good = history.last_good(source.about.name)
+            since = source.about.first
+            if last := good.sets.get(os.path.basename(path)):
+                since = min(max(since, set_name(parse_moment(last), [last])), source.about.name)
+            backup = _with_last_good(backup, good) if good.time_ns else backup
+        # A backup to a store reads no old data, so it also depends on quick checks to learn of damage.
+        if level == "full" or (level == "quick" and not backup.valid):
+            self._record_backup(backup, CHECKED, vars(check_of(backup)), damage=not backup.valid, since=since)
+        return backup
 
     @contextlib.contextmanager
     def downloading(self) -> t.Iterator[None]:
@@ -248,20 +320,22 @@ class StoreReader(RepositoryReader):
     def record_drill(self, backup: Backup, drilled: DrillRecord) -> None:
         self._record_backup(backup, DRILLED, vars(drilled), damage=bool(drilled.damage))
 
-    def _record_backup(self, backup: Backup, kind: str, note: Json, *, damage: bool) -> None:
+    def _record_backup(self, backup: Backup, kind: str, note: Json, *, damage: bool, since: str = "") -> None:
         if any(one.id == NewerBackupError.error for one in backup.problems):
             return
         source, files = self._backup(backup.path)
         # The backup that wrote a suspect manifest has already protected the one before it.
         damage = damage or bool(why_suspect(backup) and not (backup.manifest and backup.manifest.suspect))
-        self._record(source, files, kind, note, damaged_file(backup, files) if damage else None)
+        self._record(source, files, kind, note, damaged_file(backup, files) if damage else None, since)
 
-    def _record(self, source: Source, files: Files, kind: str, note: Json, damaged: FileDigest | None) -> None:
+    def _record(
+        self, source: Source, files: Files, kind: str, note: Json, damaged: FileDigest | None, since: str = ""
+    ) -> None:
         if not self._write:
             return
         with self._recording:
             results, self._recorded = self.repository.results, "drill" if kind == DRILLED else "check"
-            results.add(source, files, kind, note, damaged)
+            results.add(source, files, kind, note, damaged, since)
             if time.monotonic() - self._saved > SAVE_EVERY:
                 self._saved = time.monotonic()
                 with contextlib.suppress(StoreError):  # `flush` tries again
@@ -273,7 +347,7 @@ class StoreReader(RepositoryReader):
         try:
             with self._recording:
                 self.repository.results.save()
-            for path in filter(self._is_verified, self.known):
+            for path in filter(self._is_verified, self._opened()):
                 self.repository.results.labels.write(f"{os.path.basename(path)}.{VERIFIED}")
         except StoreError as exc:
             text = f"{self.repository.address}: cannot save the results, so later runs cannot use them. {exc.message}"
@@ -288,6 +362,14 @@ class StoreReader(RepositoryReader):
         }
         checks = (last_check(self.check(*one)) for one in levels.items())
         return "full" in levels.values() and all(one and one.valid for one in checks)
+
+
+def _with_last_good(backup: Backup, good: LastGood) -> Backup:
+    *_others, last = (one for one in backup.problems if one.severity == ERROR)
+    chain = backup.manifest.chain if backup.manifest and last.id != "chain_lost" else None
+    text = last_good_text(good.time_ns, good.moments.get(backup.stream, 0), chain)
+    named = dataclasses.replace(last, message=f"{last.message.rstrip('.')}. {text}")
+    return dataclasses.replace(backup, problems=tuple(named if one is last else one for one in backup.problems))
 
 
 def _inspect(objects: _Objects, path: str, level: str, stop: Stop | None, moved: Moved) -> Backup:
@@ -312,25 +394,30 @@ def _inspect(objects: _Objects, path: str, level: str, stop: Stop | None, moved:
             elif file == described:
                 content, problems = parse_backup_json(objects.read(file, BACKUP_FILE))
             elif file == data:
-                known = (content.get("state") or {}).get("bytes")
-                report = check_file(objects.remote(file), level, stop, int(known or 0), moved)
+                known = int((content.get("state") or {}).get("bytes") or 0)
+                report = objects.once(
+                    file, level, functools.partial(check_file, objects.remote(file), level, stop, known, moved)
+                )
                 problems += report.problems
             else:
-                for chunk in objects.chunks(file):
-                    moved(len(chunk))
+                objects.once(file, "digest", functools.partial(objects.hash, file, moved))
         except FormatError as exc:
             if exc.error != _DIFFERS:
                 raise
             problems.append(Problem(_DIFFERS, file, exc.message))
     found = Backup(path, level, manifest=manifest, size=size, report=report, problems=tuple(problems))
-    return concluded(found, content, objects.remote, stop)
+
+    def tails(name: str, after: int) -> Increments:
+        return objects.once(name, after, lambda: read_increments(name, objects.remote(name), after, stop))
+
+    return concluded(found, content, tails)
 
 
 class _Objects:
     """The files of one backup, by name. Reading raises FormatError for damage, and StoreError if the store fails."""
 
-    def __init__(self, source: Source, files: Files) -> None:
-        self._source = source
+    def __init__(self, source: Source, files: Files, reads: Reads) -> None:
+        self._source, self._reads = source, reads
         self.files = {file.name: file for file in files}
 
     @contextlib.contextmanager
@@ -343,6 +430,17 @@ class _Objects:
             if exc.error not in _DAMAGE:
                 raise
             raise FormatError(_DIFFERS, exc.message.rstrip(".")) from None
+
+    def once(self, name: str, purpose: t.Hashable, read: t.Callable[[], T]) -> T:
+        """Read a file, unless another backup has the same one."""
+        if (file := self.files.get(name)) is None:
+            return read()
+        return self._reads.once((self._source.about.recipients, file, self._source.anchor(file), purpose), read)
+
+    def hash(self, name: str, moved: Moved) -> None:
+        """Compare a file with its digest."""
+        for chunk in self.chunks(name):
+            moved(len(chunk))
 
     def require(self, name: str) -> None:
         """Look a file up in the listing."""

@@ -14,6 +14,8 @@ keeps or deletes the journal as a whole. Below `<account>/`, with `<id>` = `<fir
 
 A conditional create of the next number commits a point, so the continuous backup holds no lock. Another writer stops
 it by taking that number with a fence.
+
+A journal exists for as long as it has entries. The head and the marker can both be derived.
 """
 
 from __future__ import annotations
@@ -29,10 +31,10 @@ import zlib
 
 from ..._base import shapes as s
 from ..._nats.model import Json
-from ..._store.place import MissingObjectError, StoreError, ignoring
-from ..._store.store import Store
+from ..._store.place import MissingObjectError, ignoring
+from ..._store.store import MIB, Store
 from .. import formats
-from ..local.set_file import Timing
+from ..local.set_file import SetFile, Timing
 from ..local.sets import is_set_name, parse_moment, set_name
 from .coding import damaged, lacks
 from .parallel import read_each
@@ -43,6 +45,11 @@ ID = r"\d{8}T\d{6}Z-[0-9a-f]{8}"
 MARKER = re.compile(rf"({ID})\.journal")
 # Readers recognize a fence by its size. Its content is random, so that a run recognizes its own.
 _FENCE_SIZE = 6
+#: Every head is smaller, and every object of a set is larger.
+HEAD_BYTES = 192
+# Neighboring points replay the same entries, so a reader keeps this many bytes of them.
+_CACHED = 16 * MIB
+_ENTRY_KEY = re.compile(r".*/sets/([0-9a-f]{8})/\d+/(\d+)")
 _NAME = s.matching(r"\d{8}T\d{6}Z", "a backup set name")
 _HEAD = s.record(
     {
@@ -54,7 +61,8 @@ _HEAD = s.record(
     {"last": _NAME},
 )
 _ENTRY = s.record(
-    {"name": _NAME, "finished_at": s.moment, "base": s.count, "checkpoint": s.count}, {"timing": formats.TIMING}
+    {"name": _NAME, "finished_at": s.moment, "base": s.count, "checkpoint": s.count},
+    {"timing": formats.TIMING, "removal": s.count, "members": s.count},
 )
 
 
@@ -62,6 +70,9 @@ class Entry(t.NamedTuple):
     """`public`: the fields of a set's object. Those that are left out are in the entry `public["base"]`.
 
     `content`: what has changed in the index since the entry before; all of it in the entry `public["checkpoint"]`.
+
+    Since 1.3.0, `public` also has `removal`, the last entry that removed a stream; `members`, a `members_checksum`;
+    and `fenced` if the number before it is no point.
     """
 
     number: int
@@ -73,12 +84,24 @@ class Entry(t.NamedTuple):
         line = json.dumps({**self.public, "crc32": zlib.crc32(self.content)}, separators=(",", ":")).encode()
         return b"%08x %b\n%b" % (zlib.crc32(line), line, self.content)
 
+    @property
+    def has_index(self) -> bool:
+        """Whether `content` is intact too."""
+        return self.public.get("crc32") == zlib.crc32(self.content)
+
+
+def members_checksum(file: SetFile) -> int:
+    """Lets a reader prove that an index is complete although one of its entries is lost."""
+    members = sorted((name, one.status, one.digest, one.current_at) for name, one in file.streams.items())
+    return zlib.crc32(json.dumps(members).encode())
+
 
 @dataclasses.dataclass(frozen=True)
 class Journal:
     """A journal as its head describes it. Methods raise StoreError.
 
     `keys`: a digest of the recipients. `known`: the number of a recent point. `last`: its name, once it is closed.
+    `derived`: its head is lost or damaged.
     """
 
     store: Store
@@ -87,6 +110,7 @@ class Journal:
     keys: str
     known: int = 0
     last: str = ""
+    derived: bool = False
 
     @classmethod
     def begin(cls, store: Store, account: str, first: str, keys: str) -> Journal:
@@ -104,6 +128,28 @@ class Journal:
             return None
         found = cls(store, account, body["journal"], body["keys"], body["known"], body.get("last") or "")
         return found if found.first == first and is_set_name(found.last or first) else None
+
+    @classmethod
+    def derive(cls, store: Store, account: str, journal: str, *, closed: bool) -> Journal | None:
+        """A journal as its entries describe it; `None` if it has no intact one."""
+        numbers: dict[str, list[int]] = {}
+        for one in sorted(store.list(f"{account}/journal/{journal}/sets"), key=lambda one: one.modified, reverse=True):
+            if (key := _ENTRY_KEY.fullmatch(one.key)) and one.size != _FENCE_SIZE:
+                numbers.setdefault(key[1], []).append(int(key[2]))
+        if not numbers:
+            return None
+        # A rekey copies the entries. The newer ones count once they are complete.
+        keys = max(numbers, key=lambda keys: len(numbers[keys]))
+        found = cls(store, account, journal, keys, max(numbers[keys]), derived=True)
+        if (last := found.last_intact()) is None:
+            return None
+        return dataclasses.replace(found, known=last.number, last=last.public["name"]) if closed else found
+
+    def matches_entries(self) -> bool:
+        """Whether the entry that the head names is there. A head has no checksum."""
+        if self.last:
+            return any(one.public["name"] == self.last for one in self.intact([self.known]))
+        return self.known in self._recent
 
     @property
     def first(self) -> str:
@@ -130,7 +176,7 @@ class Journal:
 
     def updated(self, **fields: t.Any) -> Journal:
         """Replace the head."""
-        new = dataclasses.replace(self, **fields)
+        new = dataclasses.replace(self, derived=False, **fields)
         self.store.put(set_key(self.account, self.first), [new.head()], len(new.head()))
         return new
 
@@ -148,8 +194,8 @@ class Journal:
         return number + 1
 
     def last_intact(self) -> Entry | None:
-        """The last entry whose fields can all be read."""
-        return next((one for one in self.backwards() if any(self.intact([one.public["base"]]))), None)
+        """The last entry whose public line can be read."""
+        return next(self.backwards(), None)
 
     def close(self) -> None:
         """End the journal at its last intact point, after a `fence`."""
@@ -183,8 +229,24 @@ class Journal:
         points = [] if self.last else [number for number, size in self._recent.items() if size != _FENCE_SIZE]
         return max([self.known, *points])
 
+    @functools.cached_property
+    def _entries(self) -> dict[int, Entry]:
+        return {}
+
     def entry(self, number: int) -> Entry:
         """The entry of a point."""
+        if (found := self._entries.get(number)) is None:
+            cached = list(self._entries.values())
+            if len(cached) > 4 * SEGMENT or sum(len(one.content) for one in cached) > _CACHED:
+                self.forget()
+            found = self._entries[number] = self._read(number)
+        return found
+
+    def forget(self) -> None:
+        """Free the memory of the entries that were read."""
+        self._entries.clear()
+
+    def _read(self, number: int) -> Entry:
         key = self.key(number)
         try:
             line, _newline, content = self.store.read(key).partition(b"\n")
@@ -208,13 +270,32 @@ class Journal:
         """The intact entries at the end, the last one first. Damage to one reaches no further than its segment."""
         return self.intact(range(self.end, -1, -1)[: 2 * SEGMENT])
 
-    def has_indexes(self, numbers: range) -> bool:
-        """Whether these entries are there, and their content is intact too."""
+    def with_indexes(self, numbers: range) -> dict[int, Entry]:
+        """Those of these entries whose content is intact too."""
+        return read_each(lambda number: next((one for one in self.intact([number]) if one.has_index), None), numbers)
 
-        def has_index(number: int) -> bool:
-            return any(one.public.get("crc32") == zlib.crc32(one.content) for one in self.intact([number]))
+    def lost_entries(self) -> list[int]:
+        """Read all entries. Returns the numbers of those that are missing or damaged."""
+        lost: list[int] = []
+        for start in range(0, self.end + 1, SEGMENT):
+            numbers, sizes = range(start, min(start + SEGMENT, self.end + 1)), self.segment(start)
+            intact = self.with_indexes(numbers)
+            lost += (one for one in numbers if one not in intact and not self._was_fence(one, sizes.get(one, 0)))
+        self.forget()
+        return lost
 
-        return all(read_each(has_index, numbers).values())
+    def _was_fence(self, number: int, size: int) -> bool:
+        """A fence holds nothing, and a rekey drops it."""
+        if size > _FENCE_SIZE or number in (0, self.end):
+            return False
+        after = next(self.intact([number + 1]), None)
+        if after is None:
+            return size == _FENCE_SIZE
+        if "members" in after.public:
+            return bool(after.public.get("fenced"))
+        # In release 1.2.0, an entry that depends on no other follows a fence or begins a segment.
+        independent = after.public["base"] == after.public["checkpoint"] > number
+        return independent and (size == _FENCE_SIZE or after.number % SEGMENT > 0)
 
     def last_where(self, holds: t.Callable[[Json], bool]) -> Entry | None:
         """Bisect for the last intact entry of which something `holds`. Most callers want the very last one."""
@@ -246,27 +327,13 @@ class Journal:
         if entry and entry.public["name"] == name:
             return entry
         if name in self.listed():
-            hint = (
-                f" To discard all of its recovery points, delete {set_key(self.account, self.first)}."
-                if self.last
-                else ""
-            )
-            text = damaged(
-                f"{self.store.place}: the last journal entry of a continuous backup, {self.key(self.end)},"
-            ).message
-            raise StoreError(text + hint, error="backup_invalid")
+            raise damaged(f"{self.store.place}: the last journal entry of a continuous backup, {self.key(self.end)},")
         return None
 
-    def around(self, time_ns: int) -> t.Iterator[Entry]:
-        """The last point up to a time, and later ones at growing distances: a stream can be behind for a while."""
+    def number_at(self, time_ns: int) -> int:
+        """The last intact entry that was finished by a server time; -1 without one."""
         entry = self.last_where(lambda public: Timing.load(public).on_server(public["finished_at"]) <= time_ns)
-        yield from [entry] if entry else ()
-        for distance in (1, 1, 1, 2, 4, 16, 64, 256, 1024):
-            start = entry.number + distance if entry else 0
-            found = next(self.intact(range(start, min(start + SEGMENT, self.end + 1))), None)
-            if not (entry := found and self.point(found.public["name"])):
-                return
-            yield entry
+        return entry.number if entry else -1
 
 
 def set_key(account: str, name: str) -> str:

@@ -32,7 +32,7 @@ from .outline import Outlines
 from .packs import put_numbered
 from .points import Points, is_due
 from .results import REFRESH
-from .sending import CopyOptions, lock, lock_set
+from .sending import CopyOptions
 from .writer import StoreWriter
 
 # A snapshot of up to so many bytes goes into the pack, until that has `_MOST_SNAPSHOTS` of them.
@@ -115,7 +115,7 @@ class JournalWriter(StoreWriter):
                 if not points.is_current():
                     raise points.conflict()
             if points is None or ends:
-                layout.close_journal(self._store, self._account)
+                self._lock(layout.close_journal(self._store, self._account))
                 points = self._points = Points(Journal.begin(self._store, self._account, name, self._keys.key_digest))
             self._append(points, name, dataclasses.replace(file, replaces=""), usual=usual)
         # The next turn opens the sets that are protected now, or ends their protection.
@@ -142,13 +142,10 @@ class JournalWriter(StoreWriter):
         if locks := self._copies.locks:
             locks.advance()
         prolongs = locks if locks and not usual and self._locks_are_due(points, locks) else None
-        about = points.append(
-            about if usual else self._prepared(about, file, prolongs), file, index, batch.folder, self._sent
-        )
-        if prolongs:
-            lock_set(store, account, about, prolongs)
-        elif locks:
-            lock(store, [*written, about.key(account)], locks)
+        if not prolongs:
+            self._lock(written)
+        about = about if usual else self._prepared(about, file, prolongs)
+        about = self._commit_point(points, about, file, index, self._sent)
         self._move_outline(name, file)
         self._wrote(about, index)
 

@@ -24,19 +24,20 @@ import typing as t
 
 from ..._base import shapes as s
 from ..._base.paths import SALVAGED
+from ..._base.times import format_time
 from ..._nats.model import Json
 from ..._snapshot.ranges import Ranges
-from ..._store.place import LOST, StoreError
+from ..._store.place import LOST, StoreError, ignoring
 from ..._store.store import REPLACEMENT, Store, Stored
 from .. import formats
 from ..local import merge_log
 from ..local.set_file import Timing
-from ..local.sets import is_set_name
+from ..local.sets import in_ns, is_set_name
 from ..manifest import FileDigest
 from . import packs
 from .coding import suffix
 from .index import RANGES
-from .journal import FORMAT, ID, MARKER, Entry, Journal, set_key
+from .journal import FORMAT, HEAD_BYTES, ID, MARKER, Entry, Journal, set_key
 from .parallel import read_each
 
 #: In place of the index of a point, which is in the entries of its journal.
@@ -84,6 +85,13 @@ class Point(t.NamedTuple):
     journal: Journal
     number: int
     checkpoint: int
+    #: The last entry that removed a stream.
+    removal: int = 0
+
+    @property
+    def entries(self) -> range:
+        """The numbers of the entries with its index."""
+        return range(self.checkpoint, self.number + 1)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -123,6 +131,8 @@ class StoredSet:
     merging: tuple[str, ...] = ()
     #: Stands for a journal whose end is damaged. All but its name is that of the last intact point.
     truncated: bool = False
+    #: The list of its data is lost, so it can need objects and packs that it does not name.
+    partial: bool = False
     timing: Timing = dataclasses.field(default_factory=Timing)
 
     @property
@@ -190,6 +200,8 @@ class SetHead:
     names: tuple[str, ...] = ()
     checked: str = ""
     timing: Timing = dataclasses.field(default_factory=Timing)
+    #: Why it cannot be read. Then its times are estimates.
+    trouble: str = ""
 
 
 def folder_digest(folder: str) -> str:
@@ -298,31 +310,33 @@ def read_set(store: Store, account: str, name: str) -> StoredSet:
     except StoreError as exc:
         if exc.error not in LOST:
             raise
-        listed = Catalog(store, account)
-        journal = listed.journal(max((first for first in listed.heads if first <= name), default=""))
+        journal = Catalog(store, account).journal_of(name)
         if journal is None or (entry := journal.point(name)) is None:
             raise
     return point_of(journal, entry)
 
 
-def truncated_journal(store: Store, account: str, name: str) -> StoredSet | None:
-    """What is left of the closed journal that ends with the damaged point `name`. Raises StoreError."""
-    for journal in Catalog(store, account).journals.values():
-        if journal.last == name and (entry := journal.last_intact()):
-            return dataclasses.replace(point_of(journal, entry), name=name, truncated=True)
-    return None
+def remains_of(store: Store, account: str, name: str) -> StoredSet:
+    """What is known of a listed set that cannot be read. Raises StoreError."""
+    journal = Catalog(store, account).journal_of(name)
+    if journal and (entry := journal.last_intact()):
+        return dataclasses.replace(point_of(journal, entry), name=name, truncated=True)
+    point = Point(journal, journal.end, journal.end) if journal else None
+    return StoredSet(name, format_time(in_ns(name)), False, (), NO_INDEX, (), point=point, partial=True)
 
 
 def point_of(journal: Journal, entry: Entry) -> StoredSet:
     """The set of an entry. Raises StoreError."""
     own = entry.public
-    base = {} if own["base"] == entry.number else journal.entry(own["base"]).public
+    intact = entry if own["base"] == entry.number else next(journal.intact([own["base"]]), None)
+    # Only retention needs the base. A restore finds its data through the index.
+    base = intact.public if intact else {"index": _object(NO_INDEX), "objects": []}
     where = f"{journal.store.place}: {journal.key(entry.number)}"
     with _readable(where):
         body = {**base, **own, "packs": [*(base.get("packs") or ()), *(own.get("packs") or ())]}
         found = _set_of(body, own["name"], where)
-    point = Point(journal, entry.number, own["checkpoint"])
-    return dataclasses.replace(found, point=point, timing=found.timing.since_set(journal.first))
+    point = Point(journal, entry.number, own["checkpoint"], own.get("removal") or 0)
+    return dataclasses.replace(found, point=point, partial=not intact, timing=found.timing.since_set(journal.first))
 
 
 def head_of(journal: Journal, entry: Entry) -> SetHead:
@@ -386,21 +400,47 @@ class Catalog:
         self.objects = {name: one for name, one in sorted(listed.items()) if is_set_name(name)}
         #: The journals that may have objects, even deleted ones.
         self.markers = {found[1]: listed[found[0]] for found in map(MARKER.fullmatch, listed) if found}
-        self.heads = sorted({one.partition("-")[0] for one in self.markers}.intersection(self.objects))
+        small = (name for name, one in self.objects.items() if one.size < HEAD_BYTES)
+        #: The names with which a journal may begin.
+        self._firsts = {*(one.partition("-")[0] for one in self.markers), *small}
+        self._loaded: dict[str, Journal | None] = {}
 
     def journal(self, first: str) -> Journal | None:
         """The journal that begins with this set."""
-        return Journal.load(self._store, self._account, first) if first in self.heads else None
+        if first in self._firsts and first not in self._loaded:
+            self._loaded[first] = self._load(first)
+        return self._loaded.get(first)
+
+    def _load(self, first: str) -> Journal | None:
+        store, account = self._store, self._account
+        head = Journal.load(store, account, first) if first in self.objects else None
+        if head and head.matches_entries():
+            return head
+        if first in self.objects and not head:
+            with ignoring(*LOST):
+                parse_set(store.read(key := set_key(account, first)), first, f"{store.place}: {key}")
+                return None  # a set took the name of a journal that was never published
+        closed = bool(head and head.last) or first < max(self.objects, default="")
+        own = sorted((one for one in self.markers if one.startswith(first)), key=lambda one: self.markers[one].modified)
+        found = next(filter(None, (Journal.derive(store, account, one, closed=closed) for one in reversed(own))), None)
+        if head and found and found.folder == head.folder and found.known < head.known <= found.known + 2:
+            return head  # It is right, and its entry is lost. A fence can precede that.
+        return found or head
+
+    def journal_of(self, name: str) -> Journal | None:
+        """The journal that can have this point."""
+        firsts = sorted((one for one in self._firsts if one <= name), reverse=True)
+        return self.journal(name) if name in self.objects else next(filter(None, map(self.journal, firsts)), None)
 
     def newest_journal(self) -> Journal | None:
         """The journal that a continuous backup may be writing."""
-        found = self.journal(max(self.heads, default=""))
+        found = next(filter(None, map(self.journal, sorted(self._firsts, reverse=True))), None)
         return found if found and not found.last else None
 
     @functools.cached_property
     def journals(self) -> dict[str, Journal]:
         """All journals, by their first points."""
-        return {one.first: one for one in read_each(self.journal, self.heads).values()}
+        return read_each(self.journal, sorted(self._firsts))
 
     def names(self) -> list[str]:
         """See `set_names`."""
@@ -418,7 +458,7 @@ def newest_first(store: Store, account: str) -> t.Iterator[str]:
     catalog = Catalog(store, account)
     for name in reversed(catalog.names()):
         yield name
-        journal = catalog.journals.get(max(one for one in catalog.objects if one <= name))
+        journal = catalog.journal_of(name)
         tried = None
         for entry in journal.backwards() if journal else ():
             if entry.public["name"] < name and (tried is None or entry.number <= tried):
@@ -429,13 +469,16 @@ def newest_first(store: Store, account: str) -> t.Iterator[str]:
 def stop_journal(store: Store, account: str) -> int:
     """Send a continuous backup to wait for the lock that the caller holds. Returns the number of the next entry."""
     journal = Catalog(store, account).newest_journal()
+    if journal and journal.derived:
+        journal = journal.updated()
     return journal.fence() if journal else 0
 
 
-def close_journal(store: Store, account: str) -> None:
-    """Then end its journal, before a set appears that is not part of it."""
+def close_journal(store: Store, account: str) -> list[str]:
+    """Then end its journal, before a set appears that is not part of it. Returns the keys that it has written."""
     if journal := Catalog(store, account).newest_journal():
         journal.close()
+    return [set_key(account, journal.first)] if journal else []
 
 
 def stored_objects(store: Store, account: str) -> dict[str, Stored]:

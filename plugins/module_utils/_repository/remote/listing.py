@@ -60,11 +60,11 @@ class StoredData:
         tags = dict(zip(about.objects, about.tags))
         # Without a short cut: later questions about single files need the answers.
         good = [self._judge(about, file, tags.get(file, "")) for file in about.stored]
-        return all(good) and not about.truncated and self._has_journal(about)
+        return all(good) and not (about.truncated or about.partial) and self._has_journal(about)
 
     def _has_journal(self, about: layout.StoredSet) -> bool:
         point = about.point
-        if point and not point.journal.has_indexes(range(point.checkpoint, point.number + 1)):
+        if point and len(point.journal.with_indexes(point.entries)) < len(point.entries):
             return False
         return all(self.has_packs(about, folder, numbers) for folder, numbers in about.packs.items())
 
@@ -98,9 +98,16 @@ class StoredData:
     def is_listed(self, about: layout.StoredSet) -> bool:
         """The same, by names and sizes only. The tags of an old set are outdated once a later one repairs an object.
 
-        Numbered packs are not looked for: those of all old journals would take too long to list.
+        Numbered packs are not looked for: those of all old journals would take too long to list. A journal without
+        its head is the exception, because it can be the remains of a killed prune.
         """
-        return not about.truncated and all(self._fits(file, about) for file in about.stored)
+        if (
+            about.truncated
+            or about.partial
+            or (about.point and about.point.journal.derived and not self._has_journal(about))
+        ):
+            return False
+        return all(self._fits(file, about) for file in about.stored)
 
     def _judge(self, about: layout.StoredSet, file: FileDigest, tag: str) -> bool:
         name = about.name_of(file)

@@ -18,7 +18,7 @@ import typing as t
 from ..._base.directories import lacking_room, remove_path, temporary_directory
 from ..._base.files import make_directories, replace_file, write_chunks, write_new
 from ..._base.text import size
-from ..._store.place import ignoring
+from ..._store.place import StoreError, ignoring
 from ..._store.store import Store
 from ..errors import BackupError, PathError
 from ..local.directory import MANIFEST, Staging, clear_interrupted, interrupted_below, os_errors
@@ -28,12 +28,14 @@ from ..local.stream_directory import directory_of
 from ..manifest import FileDigest
 from ..repository import SPARE, store_errors
 from . import layout
-from .index import Index
+from .index import Files, Index
 from .inherited import CLOSED
 from .parallel import read_each
 from .sets import Source
 
 _NAME = "natsops-place-"
+#: After an error in the backup of a stream: returns the files that are enough for this run, or raises StoreError.
+Despite = t.Callable[[StoreError, Source, str], Files]
 
 
 @contextlib.contextmanager
@@ -104,7 +106,8 @@ def small_files(files: t.Iterable[FileDigest]) -> list[FileDigest]:
 class Outlines:
     """The opened sets of an account, in its temporary directory `path`."""
 
-    def __init__(self, store: Store, path: str) -> None:
+    def __init__(self, store: Store, path: str, despite: Despite) -> None:
+        self._despite = despite
         self.store, self.path, self.account = store, path, os.path.basename(path)
         self._opened: dict[str, tuple[Source, Index]] = {}
         #: What `require_data` has returned.
@@ -142,10 +145,13 @@ class Outlines:
             source.sizes = sizes
             every = {directory_of(os.path.join(self.path, name), one): own for one, own in index.streams.items()}
             files = {path: own for path, own in every.items() if path in new}
-            for path, own in files.items():
+            for path in files:
                 stream = os.path.basename(path)
                 with store_errors(f"No stream was changed, because the selected stream {stream} cannot be restored. "):
-                    source.require(own)
+                    try:
+                        source.require(every[path])
+                    except StoreError as exc:
+                        files[path] = self._despite(exc, source, stream)
             write_small_files(source, {path: small_files(own) for path, own in files.items()})
             for path, own in files.items():
                 self._required[path] = sum(one.size for one in _lacking(path, own).values())
@@ -162,7 +168,10 @@ class Outlines:
         """See `Repository.data`."""
         source, index = self._opened[opened.name]
         directory = directory_of(opened.path, stream)
-        files = download(source, directory, index.streams[stream], stop)
+        try:
+            files = download(source, directory, index.streams[stream], stop)
+        except StoreError as exc:
+            files = download(source, directory, self._despite(exc, source, stream), stop)
         try:
             yield directory
         finally:

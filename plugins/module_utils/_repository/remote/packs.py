@@ -149,6 +149,7 @@ class Unpacked:
         self._spool = Spool(store)
         #: The packs that were read, each with the message about its damage.
         self._read: dict[str, str] = {}
+        self.damaged: set[str] = set()
         self._blocks: dict[tuple[str, bytes], bytearray] = collections.defaultdict(bytearray)
         #: Adjacent pieces are joined before they are spooled: a day has millions of them.
         self._open: dict[tuple[str, bytes], tuple[int, bytearray]] = {}
@@ -190,6 +191,7 @@ class Unpacked:
         except StoreError as exc:
             if exc.error != "backup_invalid":
                 raise
+            self.damaged.add(key)
             return exc.message
         return ""
 

@@ -18,7 +18,7 @@ from ..manifest import FileDigest
 from . import layout
 from .coding import sealed, suffix
 from .index import Index, packed_bytes
-from .journal import SEGMENT, Entry, Journal
+from .journal import SEGMENT, Entry, Journal, members_checksum
 from .packs import NAME
 
 # A checkpoint follows when the changes since the last one have listed each stream so often, on average.
@@ -34,12 +34,18 @@ def is_due(last: layout.StoredSet) -> bool:
 
 
 class Points:
-    """The end of a journal. `number`: of its next entry. `last`: its last point. Use it no more after an error."""
+    """The end of a journal. `number`: of its next entry. `last`: its last point, which has these `streams`.
 
-    def __init__(self, journal: Journal, number: int = 0, last: layout.StoredSet | None = None) -> None:
+    Use it no more after an error.
+    """
+
+    def __init__(
+        self, journal: Journal, number: int = 0, last: layout.StoredSet | None = None, streams: t.Iterable[str] = ()
+    ) -> None:
         self.journal, self.number, self._last = journal, number, last
         self._since: tuple[SetFile, Index] | None = None
         self._base = self._checkpoint = self._changes = 0
+        self._streams, self._removal = set(streams), last.point.removal if last and last.point else 0
 
     def is_current(self) -> bool:
         """Whether no other run has written since."""
@@ -49,7 +55,7 @@ class Points:
         """The error if one has."""
         return LockedError(f"Another run wrote to {self.journal.store.place}/{self.journal.account} at the same time.")
 
-    def _with_earlier(self, about: layout.StoredSet, sent: t.Iterable[FileDigest]) -> layout.StoredSet:
+    def with_earlier(self, about: layout.StoredSet, sent: t.Iterable[FileDigest] = ()) -> layout.StoredSet:
         """The point with the objects of all before it: retention reads only the last one."""
         last = self._last or about
         tags = {**dict.fromkeys((*last.objects, *about.objects), ""), **dict(zip(last.objects, last.tags))}
@@ -74,7 +80,7 @@ class Points:
 
         `folder`: of this run's packs. `sent`: objects that were just written, so that their earlier tags are void.
         """
-        about, number, last = self._with_earlier(about, sent), self.number, self._last
+        about, number, last = self.with_earlier(about, sent), self.number, self._last
         since = self._since if number % SEGMENT else None
         if since and last and _inventory(last, folder) == _inventory(about, folder):
             own = {folder: about.packs[folder]} if folder in about.packs else {}
@@ -87,13 +93,21 @@ class Points:
             since, self._checkpoint, self._changes = None, number, 0
         content, changes = packed_bytes(file, index, since)
         public.update(name=about.name, base=self._base, checkpoint=self._checkpoint)
+        if not self._streams.issubset(index.streams):
+            self._removal = number
+        self._streams = set(index.streams)
+        public.update(removal=self._removal, members=members_checksum(file))
+        if number and not self._since:
+            public["fenced"] = True
         entry = Entry(number, public, b"".join(sealed([content], about.all_recipients)))
         if not (self.journal.append(entry) and (number or self.journal.publish())):
             raise self.conflict()
         if number // SEGMENT > self.journal.known // SEGMENT:
             self.journal = self.journal.updated(known=number)
         self.number, self._since, self._changes = number + 1, (file, index), self._changes + changes
-        self._last = dataclasses.replace(about, point=layout.Point(self.journal, number, self._checkpoint))
+        self._last = dataclasses.replace(
+            about, point=layout.Point(self.journal, number, self._checkpoint, self._removal)
+        )
         return self._last
 
 
@@ -103,7 +117,12 @@ def _inventory(about: layout.StoredSet, folder: str) -> tuple[t.Any, ...]:
 
 
 def unused(
-    store: Store, account: str, kept: t.Collection[layout.StoredSet], *, rekeyed: bool = False
+    store: Store,
+    account: str,
+    kept: t.Collection[layout.StoredSet],
+    removed: t.Iterable[layout.StoredSet] = (),
+    *,
+    rekeyed: bool = False,
 ) -> t.Iterator[Stored]:
     """The objects of deleted journals that no set needs. `rekeyed`: also those for old keys in closed journals.
 
@@ -124,8 +143,11 @@ def unused(
             for one in users.get((folder, pack[3]), ())
         )
 
-    for name, marker in catalog.markers.items():
-        stays = name.partition("-")[0] in catalog.heads
+    # The marker of a journal can be lost.
+    emptied = {folder.split("/")[1] for about in removed for folder in about.packs}
+    for name in sorted({*catalog.markers, *emptied}):
+        first = name.partition("-")[0]
+        stays = first in catalog.objects or first in catalog.journals
         if stays and not (rekeyed and name in closed):
             continue
         entries = (f"{closed[name].folder}/",) if name in closed else ()
@@ -134,5 +156,5 @@ def unused(
                 stays = True
             elif layout.is_own(one.key):
                 yield one
-        if not stays:
-            yield marker
+        if not stays and name in catalog.markers:
+            yield catalog.markers[name]

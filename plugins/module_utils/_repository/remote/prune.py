@@ -54,7 +54,10 @@ def require_sets(store: Store, account: str) -> None:
 
 
 def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
-    """The sets, the oldest first, except those that another run has just removed. Raises StoreError."""
+    """The sets, the oldest first, except those that another run has just removed. Raises StoreError.
+
+    One that cannot be read is `truncated` or `partial`.
+    """
 
     def read(name: str) -> layout.StoredSet | None:
         try:
@@ -64,13 +67,7 @@ def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
         except StoreError as exc:
             if exc.error != "backup_invalid":
                 raise
-            if rest := layout.truncated_journal(store, account, name):
-                return rest
-            remedy = (
-                "Copy that backup set again with sets: all, or delete only this object with the object store's "
-                "own tools."
-            )
-            raise StoreError(f"{exc.message} {remedy}", error=exc.error) from None
+            return layout.remains_of(store, account, name)
 
     with ThreadPoolExecutor(_READERS) as pool:
         return {one.name: one for one in pool.map(read, layout.set_names(store, account)) if one is not None}
@@ -149,12 +146,17 @@ class StoreRetention(Retention):
         store, account, kept = self._store, self._account, self._sets
         if sets:
             store.delete([set_key(account, kept[one.name].first) for one in sets])
-        unneeded = {each for one in sets for each in kept.pop(one.name).data}
+        removed = [kept.pop(one.name) for one in sets]
+        # Entries go before any data, even beside other runs: a journal that has lost only its head is rebuilt.
+        for journal in (one.point.journal for one in removed if one.point):
+            entries = (one.key for one in store.list(f"{account}/journal/{journal.id}/sets") if layout.is_own(one.key))
+            # From the end, so that a killed prune leaves the intact beginning.
+            self._delete(sorted(entries, key=lambda key: (len(key), key), reverse=True))
         if self._alone is None:
             return Freed(postponed=True)
         self._remove_labels()
-        needed, rest = _needed(self._holdings, kept, self._lost), unused(store, account, kept.values())
-        return Freed(*_remove_data(store, account, self._alone, needed, unneeded, rest))
+        unneeded, rest = {each for one in removed for each in one.data}, unused(store, account, kept.values(), removed)
+        return Freed(*_remove_data(self._holdings, self._alone, kept, self._lost, unneeded, rest))
 
     def _remove_labels(self) -> None:
         """Remove the labels of sets that are gone, and outdated results."""
@@ -164,6 +166,9 @@ class StoreRetention(Retention):
         ]
         keys = [record_key(self._account, REASONS, name.partition(".")[0]) for name in gone if name.endswith(PIN)]
         keys += (listed[name].key for name in (*gone, *self._results.outdated(self._sets.values())))
+        self._delete(keys)
+
+    def _delete(self, keys: t.Sequence[str]) -> None:
         for start in range(0, len(keys), _AT_ONCE):
             self._store.delete(keys[start : start + _AT_ONCE])
 
@@ -224,7 +229,9 @@ def _needed(holdings: StoredData, sets: t.Mapping[str, layout.StoredSet], damage
         needed |= about.data
         if about.name in damaged and not holdings.is_whole(about):
             lost |= {file.sha256 for file in about.objects if not holdings.has(file, about)}
-    return needed | {name for name in holdings.sizes if name.partition(".")[0] in lost}
+    # The damage can be in the digest that the set records. Then half of that still identifies the object.
+    halves = {half for digest in lost for half in (digest[:32], digest[32:])}
+    return needed | {name for name in holdings.sizes if name[:32] in halves or name[32:64] in halves}
 
 
 def remove_for_others(
@@ -244,15 +251,24 @@ def remove_for_others(
             return 0, True
         sets = read_sets(store, account)
         holdings = StoredData(store, account)
-        needed = _needed(holdings, sets, _damaged(holdings, sets))
-        return _remove_data(store, account, mark, needed, others, unused(store, account, sets.values(), rekeyed=True))
+        rest = unused(store, account, sets.values(), rekeyed=True)
+        return _remove_data(holdings, mark, sets, _damaged(holdings, sets), others, rest)
+
+
+def _may_be_needed(store: Store, account: str, sets: t.Iterable[layout.StoredSet]) -> t.Callable[[Stored], bool]:
+    """A set that has lost the list of its data can need anything that was written before the next set."""
+    name = max((one.name for one in sets if one.partial), default="")
+    if not name:
+        return lambda _one: False
+    after = next((one for later, one in layout.Catalog(store, account).objects.items() if later > name), None)
+    return lambda one: "/at-work/" not in one.key and (after is None or one.modified <= after.modified)
 
 
 def _remove_data(
-    store: Store,
-    account: str,
+    holdings: StoredData,
     mark: Mark,
-    needed: t.Collection[str],
+    kept: t.Mapping[str, layout.StoredSet],
+    damaged: t.Container[str],
     unneeded: t.Collection[str],
     of_journals: t.Iterable[Stored],
 ) -> tuple[int, bool]:
@@ -260,6 +276,7 @@ def _remove_data(
 
     Returns its size, and whether a copy or a fetch has begun, so that the next run must finish this.
     """
+    store, account, needed = holdings.store, holdings.account, _needed(holdings, kept, damaged)
     store.clear(account, layout.is_own, _RESUMED)
     stored = [*store.list(f"{account}/data"), *store.list(f"{account}/at-work")]
     latest = max(one.modified for one in stored)  # the mark was written a moment ago
@@ -268,7 +285,7 @@ def _remove_data(
         name = one.key.rpartition("/")[2]
         if layout.is_own(one.key) and name not in needed and (name in unneeded or latest - one.modified > _RESUMED):
             old.append(one)
-    rest = itertools.chain(old, of_journals)
+    rest = itertools.filterfalse(_may_be_needed(store, account, kept.values()), itertools.chain(old, of_journals))
     while part := list(itertools.islice(rest, _AT_ONCE)):
         if USES in mark.renew():
             return size, True

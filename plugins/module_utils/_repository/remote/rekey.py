@@ -21,7 +21,7 @@ from ..._store.place import StoreError, ignoring
 from ..._store.store import Store
 from ..repository import never
 from . import layout
-from .coding import sealed
+from .coding import damaged, sealed
 from .inherited import CLOSED
 from .journal import Entry, Journal
 from .listing import StoredData
@@ -102,6 +102,8 @@ def _rekey_set(
 ) -> dict[str, int]:
     """Returns the sizes of what is sent. Without `mark`, nothing is."""
     store, account = source.store, source.account
+    if new.partial:
+        raise damaged(f"{store.place}: the list of its objects")
     if mark and new.is_growing:
         raise StoreError(
             "A continuous backup is still using the old keys. Change its recipients first.", error="wrong_key"

@@ -12,30 +12,35 @@ import functools
 import pathlib
 import typing as t
 
-from ..._store.place import Login
+from ..._store.place import LOST, Login, StoreError, ignoring
 from ..._store.store import Store
 from ..._store.versions import Locks
+from ..checks.backup import last_good_text
 from ..content import Content, Contents
 from ..errors import PathError
 from ..local import merge_log
 from ..local.as_of import AsOf, Search, backups_at
-from ..local.sets import BackupSet, in_ns
+from ..local.sets import LATEST, BackupSet, in_ns
+from ..manifest import Manifest
 from ..prune import Pin
 from ..repository import Findings, Part, Repository, Stop, never, store_errors
 from ..writer import SetWriter
 from . import layout
 from .evidence import Labels, all_evidence, with_reason
+from .history import History
+from .index import Files
 from .inherited import Heir
 from .journal_writer import JournalWriter
 from .listing import StoredData
 from .marks import Turns, using
 from .outline import Outlines, scratch_account
+from .parallel import read_each
 from .prune import StoreRetention
 from .records import LoadedRecords, PrivateRecords, PublicRecords
 from .results import Results
 from .safety import SafetyArea, StoredSafety, safety_prefixes
 from .sending import CopyOptions
-from .sets import Source, choose, newest_readable, set_heads
+from .sets import Source, choose, newest_readable
 from .writer import StoreWriter
 
 # Seconds after which a continuous backup gives up an interval. The next one does its work.
@@ -62,6 +67,10 @@ class StoreRepository(Repository):
         self._sources: dict[str, Source] = {}
         self.keys = functools.lru_cache(maxsize=1)(keys)
         self._options, self._inherited = options, inherited
+        self.history = History(store, account, self.keys, lambda: self.holdings)
+        self._skipped: list[BackupSet] = []
+        #: The time of `open_moment`.
+        self._until_ns = 0
         self._turns: Turns | None = None
         self._safety: dict[tuple[str, str, str], StoredSafety] = {}
         self.address = f"{store.place}/{account}"
@@ -79,7 +88,7 @@ class StoreRepository(Repository):
     def staging(self) -> t.Iterator[StoreRepository]:
         """Provide `path` during the block. Listings, verifications and copies do without it."""
         with scratch_account(self.store.temp_path, self.account) as self.path:
-            self._outlines = Outlines(self.store, self.path)
+            self._outlines = Outlines(self.store, self.path, self._despite)
             yield self
 
     def address_of(self, path: str) -> str:
@@ -113,8 +122,7 @@ class StoreRepository(Repository):
         if name in self._sources:
             return self._sources[name]
         about = read(self.store, self.account, name)
-        keys = self.keys() if about.recipients else []
-        return self._sources.setdefault(about.name, Source(self.store, self.account, about, keys))
+        return self._sources.setdefault(about.name, self.history.source(about))
 
     def select(self, wanted: str, before: str = "") -> list[Part]:
         self.keys()  # An unusable key is refused also if these sets need none.
@@ -122,7 +130,7 @@ class StoreRepository(Repository):
             source = self.source(wanted, choose)
             return [(source.backup_set, sorted(source.index().streams))]
         chosen, later = self._sets_around(before, lambda name: self.source(name).backup_set)
-        held = Search(chosen, later, in_ns(before), lambda one, names: self.source(one.name).manifests(names)).held()
+        held = Search(chosen, later, in_ns(before), self._manifests, self._is_intact).held()
         parts = {chosen.name: self.source(chosen.name).index().streams.keys() - held.keys()} if chosen else {}
         for name, one in held.items():
             parts.setdefault(one.name, set()).add(name)
@@ -134,13 +142,50 @@ class StoreRepository(Repository):
         self, before: str, opened: t.Callable[[str], BackupSet]
     ) -> tuple[BackupSet | None, t.Iterator[BackupSet]]:
         """The newest set up to a point in time, and the later ones, which are opened as they are needed."""
-        moment = in_ns(before)
-        ends = {one.name: one.timing.on_server(one.finished_at) for one in set_heads(self.store, self.account, moment)}
-        chosen = max((name for name, end in ends.items() if end <= moment), default="")
-        return opened(chosen) if chosen else None, (opened(name) for name, end in ends.items() if end > moment)
 
-    def _too_early(self, before: str) -> PathError:
-        there = ", ".join(one.name for one in set_heads(self.store, self.account, in_ns(before))[:10]) or "none"
+        def remembered(source: Source) -> BackupSet:
+            self._sources.setdefault(source.about.name, source)
+            return opened(source.about.name)
+
+        self._skipped = []
+        chosen = self.history.before(in_ns(before), self._skipped)
+        return remembered(chosen) if chosen else None, map(remembered, self.history.after(in_ns(before)))
+
+    def _manifests(self, one: BackupSet, streams: t.Iterable[str]) -> dict[str, Manifest]:
+        def manifest(stream: str) -> Manifest | None:
+            with ignoring(*LOST):
+                return self.source(one.name).manifest(stream)
+            return None
+
+        return read_each(manifest, streams)
+
+    def _is_intact(self, one: BackupSet, stream: str) -> bool:
+        return self.history.is_intact(self.source(one.name), stream)
+
+    def skipped(self, used: str, before: str = "") -> list[BackupSet]:  # noqa: ARG002
+        # One damaged entry can make many points unusable.
+        return [one for one in self._skipped if one.name > used][:1]
+
+    def with_last_good(self, error: StoreError, name: str) -> StoreError:
+        """The error about damage in a set, with the last good recovery point before it."""
+        if error.error in LOST and (time_ns := self.history.last_good(name).time_ns):
+            return StoreError(f"{error.message} {last_good_text(time_ns)}.", error=error.error)
+        return error
+
+    def _despite(self, error: StoreError, source: Source, stream: str) -> Files:
+        """See `Despite`. A point-in-time restore needs no later increments."""
+        # If no listing shows the damage, reading the increments also finds out where it is.
+        if error.error in LOST and (self._until_ns or self.history.is_intact(source, stream)):
+            files, reached = self.history.intact_part(source, stream)
+            if 0 < self._until_ns <= reached.time_ns:
+                return files
+        raise self.with_last_good(error, source.about.name) from None
+
+    def _too_early(self, before: str) -> PathError | StoreError:
+        if self._skipped:
+            return StoreError(self._skipped[0].trouble, error="backup_invalid")
+        catalog = self.history.catalog
+        there = ", ".join(sorted({*catalog.journals, *catalog.names()})[:10]) or "none"
         return PathError(
             f"{self.store.place} has no backup of account {self.account} as old as {before}. Choose a later point in "
             f"time. Oldest backup sets: {there}.",
@@ -165,11 +210,16 @@ class StoreRepository(Repository):
         return {name: with_reason(name, pin, self.records) for name, pin in found.items()}
 
     def open_set(self, name: str, streams: t.Container[str] | None = None) -> BackupSet:
-        return self._outlines.open(self.source(name, choose), streams)
+        try:
+            return self._outlines.open(self.source(name, choose), streams)
+        except StoreError as exc:
+            latest = name == LATEST and exc.error in LOST
+            raise self.with_last_good(exc, self.set_names()[-1] if latest else name) from None
 
     def open_moment(self, before: str) -> AsOf:
+        self._until_ns = in_ns(before)
         chosen, later = self._sets_around(before, lambda name: self.open_set(name, ()))
-        found = backups_at(chosen, later, before, self._outlines.add_manifests)
+        found = backups_at(chosen, later, before, self._outlines.add_manifests, self._is_intact)
         if found is None:
             raise self._too_early(before)
         return found

@@ -55,8 +55,9 @@ _UNSEEN = (REFRESH + SAVE_EVERY) * SECOND
 
 
 class Result(t.NamedTuple):
-    """`note`: what a directory has in the file `kind`. `set`: the one that was read. `manifest`: its digest.
+    """`note`: what a directory has in the file `kind`. `manifest`: its digest.
 
+    `set`: the one that was read, or the first point of its journal with that damage.
     Only damage has the rest: see `_file_id`, `Source.anchor`, and `StoredData.version`.
     """
 
@@ -113,10 +114,15 @@ class Results:
     def _is_last(self, one: Result) -> bool:
         return self._last[one.manifest, one.kind] is one
 
-    def add(self, source: Source, files: Files, kind: str, note: Json, damaged: FileDigest | None) -> None:
-        """Count a result for the backup with these `files`, or for the index of a set. `save` writes it."""
+    def add(
+        self, source: Source, files: Files, kind: str, note: Json, damaged: FileDigest | None, since: str = ""
+    ) -> None:
+        """Count a result for the backup with these `files`, or for the index of a set. `save` writes it.
+
+        `since`: the first point of its journal that has the damage.
+        """
         about, manifest = source.about, _manifest(files).sha256
-        one = Result(kind, about.name, manifest, {**note, "identity": manifest})
+        one = Result(kind, since or about.name, manifest, {**note, "identity": manifest})
         if damaged:
             anchor = source.anchor(damaged)
             written = self._holdings.version(anchor, about)
@@ -162,6 +168,11 @@ class Results:
             found += (one for one in damage if self._is_open(one, source.about))
         last = {one.kind: one for one in sorted(found, key=_precedence)}
         return {kind: one.note for kind, one in last.items() if one.file or not self._only_damage}
+
+    def is_damaged(self, source: Source, files: Files) -> bool:
+        """Whether the last check or drill has found that the backup with these files cannot be restored."""
+        notes = self.notes(source, files).items()
+        return any(not one["valid"] if kind == CHECKED else DrillRecord(**one).damage for kind, one in notes)
 
     def damage(self, about: StoredSet) -> list[Result]:
         """The damage in a set that nothing has repaired, as far as a run without a key can tell.

@@ -22,7 +22,7 @@ from ..local.sets import BackupSet
 from ..manifest import FileDigest
 from . import layout
 from .index import Index, index_bytes
-from .journal import marker_key, set_key
+from .journal import set_key
 from .listing import StoredData
 from .packs import numbered
 from .parallel import Counted, side_by_side
@@ -146,15 +146,21 @@ def lock(store: Store, keys: t.Iterable[str], locks: Locks) -> None:
     locks.hold(keys, functools.partial(rewrite, store))
 
 
-def lock_set(store: Store, account: str, about: layout.StoredSet, locks: Locks) -> None:
-    """Lock the object of a set, after its data: the next run takes a locked set for one whose data is locked."""
+def never_locked(locks: Locks, key: str) -> bool:
+    """Whether an object has no lock, not even an expired one."""
+    return locks.locked_until(key).timestamp() < 0
+
+
+def lock_packs(store: Store, account: str, about: layout.StoredSet, locks: Locks) -> None:
+    """Lock the numbered packs of a set."""
     for folder, numbers in about.packs.items():
         packs = numbered(store, f"{account}/{folder}", about.recipients)
         lock(store, [one.key for number, one in packs.items() if number in numbers], locks)
-    if point := about.point:
-        lock(store, [about.key(account), set_key(account, about.first)], locks)
-        lock(store, [marker_key(account, point.journal.id)], locks)
-        return
+
+
+def lock_set(store: Store, account: str, about: layout.StoredSet, locks: Locks) -> None:
+    """Lock the object of a set, after its data: the next run takes a locked set for one whose data is locked."""
+    lock_packs(store, account, about, locks)
     marked = dataclasses.replace(about, locked=True)
     if not about.locked:  # a prune asks for the lock only if the set says that it has one
         layout.write_set(store, account, marked)

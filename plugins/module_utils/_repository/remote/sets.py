@@ -10,23 +10,25 @@ import contextlib
 import dataclasses
 import functools
 import hashlib
+import threading
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from ..._base.times import format_time
+from ..._snapshot.ranges import Ranges
 from ..._store.age import can_open, decrypted
-from ..._store.place import LOST, MissingObjectError, StoreError
+from ..._store.place import LOST, MissingObjectError, StoreError, ignoring
 from ..._store.store import DOCUMENT, Store, Stored
 from ..errors import PathError
 from ..local.directory import MANIFEST
-from ..local.set_file import content_of, parse
+from ..local.set_file import SetFile, content_of, parse
 from ..local.sets import LATEST, BackupSet, in_ns, is_set_name
 from ..manifest import FileDigest, Manifest
 from . import layout
 from .coding import damaged, decompressed, lacks
-from .index import Index, parse_index
-from .journal import Journal
-from .packs import Packed, Unpacked, numbered
+from .index import Index, parse_index, trimmed
+from .journal import Entry, Journal, members_checksum
+from .packs import NAME, Packed, Unpacked, numbered
 from .parallel import REQUESTS, read_each
 
 # The beginning of a set's object has the keys of its recipients in it. Some kinds have 2 KiB.
@@ -48,6 +50,30 @@ def choose(store: Store, account: str, wanted: str) -> layout.StoredSet:
     )
 
 
+class ListedPacks:
+    """The listings of pack folders. The sets of a run share them."""
+
+    def __init__(self) -> None:
+        #: The packs, their numbers, and the highest number that had been written before the listing.
+        self._folders: dict[tuple[str, tuple[str, ...]], tuple[dict[int, Stored], Ranges, int]] = {}
+        self._lock = threading.Lock()
+
+    def require(self, store: Store, folder: str, recipients: tuple[str, ...], numbers: Ranges) -> dict[int, Stored]:
+        """The packs in a folder. Raises StoreError if one of `numbers` is missing, or was found damaged in this run."""
+        with self._lock:
+            packs, there, written = self._folders.get((folder, recipients), ({}, Ranges(), -1))
+            if numbers.last > written:
+                packs = numbered(store, folder, recipients)
+                there = Ranges.of(sorted(packs))
+                self._folders[folder, recipients] = packs, there, max([numbers.last, *packs])
+        if missing := numbers.without(there):
+            raise lacks(store.place, f"an intact pack {missing.first} in {folder}")
+        for key in list(Unpacked.of(store).damaged):
+            if (name := NAME.fullmatch(key.removeprefix(f"{folder}/"))) and int(name[1]) in numbers:
+                raise damaged(f"{store.place}: {key}")
+        return packs
+
+
 @dataclasses.dataclass
 class Source:
     """The data of a set, and the keys that open it. `sizes`: of objects, by the last part of their names, if known."""
@@ -57,9 +83,9 @@ class Source:
     about: layout.StoredSet
     identities: list[t.Any]
     sizes: t.Mapping[str, int] | None = None
+    packs_listed: ListedPacks = dataclasses.field(default_factory=ListedPacks)
 
     def __post_init__(self) -> None:
-        self._folders: dict[str, dict[int, Stored]] = {}
         if self.about.recipients and not self.identities:
             keys = ", ".join(f"{one[:16]}..." for one in self.about.recipients)
             raise StoreError(
@@ -95,32 +121,70 @@ class Source:
 
     def manifests(self, only: t.Container[str] | None = None) -> dict[str, Manifest]:
         """The manifests of all or `only` some streams. Raises StoreError, InvalidBackupError."""
-        streams, address = self._index.streams, self.backup_set.path
+        return read_each(self.manifest, sorted(name for name in self._index.streams if only is None or name in only))
 
-        def manifest(name: str) -> Manifest:
-            content = self.read(next(file for file in streams[name] if file.name == MANIFEST))
-            return Manifest.load(content, f"{address}/{name}/{MANIFEST}")
-
-        return read_each(manifest, sorted(name for name in streams if only is None or name in only))
+    def manifest(self, stream: str) -> Manifest:
+        """The manifest of one stream. Raises StoreError, InvalidBackupError."""
+        content = self.read(next(file for file in self._index.streams[stream] if file.name == MANIFEST))
+        return Manifest.load(content, f"{self.backup_set.path}/{stream}/{MANIFEST}")
 
     @functools.cached_property
     def _index(self) -> Index:
         where, point = f"{self.store.place}: {self.about.name}", self.about.point
         if point is None:
             return _joined([parse_index(self.read(one), where) for one in (self.about.index, *self.about.more)], where)
+        entries = point.journal.with_indexes(point.entries)
+        lost = [number for number in point.entries if number not in entries]
+        if not lost:
+            return self._replayed(point.journal, entries.values())
+        with ignoring("backup_invalid"):
+            if rebuilt := self._rebuilt(point, lost):
+                return rebuilt
+        point.journal.entry(lost[0])  # raises if it is missing
+        raise damaged(f"{self.store.place}: {point.journal.key(lost[0])}")
 
-        def content(number: int) -> bytes:
-            return b"".join(self.opened([point.journal.entry(number).content], point.journal.key(number)))
+    def _replayed(self, journal: Journal, entries: t.Iterable[Entry]) -> Index:
+        first, *changes = (b"".join(self.opened([one.content], journal.key(one.number))) for one in entries)
+        return parse_index(first, f"{self.store.place}: {self.about.name}", changes)
 
-        checkpoint, *changes = read_each(content, range(point.checkpoint, point.number + 1)).values()
-        return parse_index(checkpoint, where, changes)
+    def _rebuilt(self, point: layout.Point, lost: t.Sequence[int]) -> Index | None:
+        """The index without the `lost` entries, if later ones have superseded all that those had changed."""
+        journal = point.journal
+        previous = next(journal.intact(range(lost[0] - 1, -1, -1)[:2]), None)  # a fence can lie between
+        if previous is None or point.number in lost:
+            return None
+        entries = journal.with_indexes(range(previous.public["checkpoint"], point.number + 1))
+        index, checksum = self._replayed(journal, entries.values()), entries[point.number].public.get("members")
+        sizes = {file.sha256: file.size for files in index.streams.values() for file in files}
+        if checksum is not None:
+            complete = checksum == members_checksum(parse(index.set_file.encode(), self.about.name))
+        else:
+            # Release 1.2.0 wrote no checksum. Then no stream may have changed since the loss, or each must have.
+            since = self._replayed(journal, (one for one in entries.values() if one.number > lost[-1]))
+            complete = previous.public["name"] == self.about.name or since.streams == index.streams
+        if not complete or sum(sizes.values()) != self.about.size:
+            return None
+        # Only the entry that adds a file says where it is.
+        elsewhere = sizes.keys() - index.inline.keys() - index.packed.keys()
+        known = layout.point_of(journal, previous) if self.about.partial else self.about
+        return index if elsewhere.issubset(one.sha256 for one in known.objects) else None
+
+    def only(self, streams: t.Collection[str]) -> Source:
+        """The same set with only these streams. It takes less memory."""
+        file, part = t.cast("SetFile", self.backup_set.about), dataclasses.replace(self)
+        text = content_of(dataclasses.replace(file, streams={name: file.streams[name] for name in streams})).decode()
+        files = {name: self._index.streams[name] for name in streams}
+        vars(part)["_index"] = trimmed(dataclasses.replace(self._index, set_file=text, streams=files))
+        return part
 
     def opened(self, chunks: t.Iterable[bytes], key: str) -> t.Iterator[bytes]:
         """The chunks of an object, decrypted if the set is encrypted."""
         try:
             yield from decrypted(chunks, self.identities) if self.about.recipients else chunks
         except StoreError as exc:
-            if exc.error != "backup_invalid":
+            # A damaged age header looks like one for other recipients.
+            fits = exc.error == "wrong_key" and can_open(self.about.all_recipients, self.identities)
+            if exc.error != "backup_invalid" and not fits:
                 raise
             raise damaged(f"{self.store.place}: {key}") from None
 
@@ -167,8 +231,18 @@ class Source:
         where = self._location(file)
         if where is None and self._size(self._key(file)) < file.size:
             raise damaged(f"{self.store.place}: {self._key(file)}")
-        if isinstance(where, Packed):
-            self.packs(where)
+        if isinstance(where, Packed) and where.numbers:
+            self.packs_listed.require(
+                self.store, f"{self.account}/{where.source}", self.about.recipients, where.numbers
+            )
+        elif isinstance(where, Packed):
+            ((key, size),) = self.packs(where).items()
+            if size < self._object_sizes.get(where.source, 0) or key in Unpacked.of(self.store).damaged:
+                raise damaged(f"{self.store.place}: {key}")
+
+    @functools.cached_property
+    def _object_sizes(self) -> dict[str, int]:
+        return {one.sha256: one.size for one in self.about.objects}
 
     def anchor(self, file: FileDigest) -> str:
         """What stands for a data file in `StoredSet.files`: its own digest, or that of its packs."""
@@ -188,13 +262,10 @@ class Source:
         if not where.numbers:
             key = layout.data_key(self.account, where.source, self.about.recipients)
             return {key: self._size(key)}
-        folder = f"{self.account}/{where.source}"
-        if folder not in self._folders:
-            self._folders[folder] = numbered(self.store, folder, self.about.recipients)
-        try:
-            return {one.key: one.size for one in map(self._folders[folder].__getitem__, where.numbers.each())}
-        except KeyError as exc:
-            raise lacks(self.store.place, f"an intact pack {exc} in {folder}") from None
+        listed = self.packs_listed.require(
+            self.store, f"{self.account}/{where.source}", self.about.recipients, where.numbers
+        )
+        return {one.key: one.size for one in map(listed.__getitem__, where.numbers.each())}
 
     def _unpacked(self, where: Packed, size: int) -> t.Iterator[bytes]:
         sizes = self.packs(where)
@@ -243,24 +314,28 @@ def _joined(indexes: t.Sequence[Index], where: str) -> Index:
 # Lists the sets of an account without a key.
 
 
-def set_heads(store: Store, account: str, around: int | None = None) -> list[layout.SetHead]:
+def set_heads(store: Store, account: str, catalog: layout.Catalog | None = None) -> list[layout.SetHead]:
     """The sets of an account, the oldest first, except those that another run has just removed. Raises StoreError.
 
-    Reads only the beginning of each. `around`: also the points of journals that a restore to this server time needs.
+    Reads only the beginning of each. A damaged one has `trouble`, and hides no other.
     """
-    catalog = layout.Catalog(store, account)
+    catalog = catalog or layout.Catalog(store, account)
     journals = catalog.journals
 
+    def unreadable(name: str, error: StoreError) -> layout.SetHead:
+        return layout.SetHead(name, format_time(in_ns(name)), False, (), 0, trouble=error.message)
+
     def points(journal: Journal) -> list[layout.SetHead]:
-        last = next(journal.backwards(), None)
-        found = [layout.head_of(journal, last)] if last else []
-        if last is None or last.number != journal.end:
-            # Only opening a damaged point fails, so that those before it can be chosen.
-            known = found[-1] if found else layout.head_of(journal, journal.entry(journal.end))
-            checked = in_ns(known.checked) - known.timing.clock_offset if known.checked else 0
-            after = format_time(max(in_ns(known.finished_at), checked))
-            found.append(dataclasses.replace(known, name=journal.listed()[-1], finished_at=after, complete=False))
-        return found
+        last, name = journal.last_intact(), journal.listed()[-1]
+        lost = unreadable(name, damaged(f"{store.place}: {journal.key(journal.end)}"))
+        if last is None:
+            return [lost]
+        known = layout.head_of(journal, last)
+        if known.name == name:
+            return [known]
+        checked = in_ns(known.checked) - known.timing.clock_offset if known.checked else 0
+        after = format_time(max(in_ns(known.finished_at), checked) + 1000)
+        return [known, dataclasses.replace(known, name=name, finished_at=after, complete=False, trouble=lost.trouble)]
 
     def head(item: tuple[str, Stored]) -> layout.SetHead | None:
         name, one = item
@@ -268,20 +343,18 @@ def set_heads(store: Store, account: str, around: int | None = None) -> list[lay
             content = store.start(one, _BEGINNING)
             if len(content) < one.size and layout.END_OF_HEAD not in content:
                 content = store.read(one.key)  # it has very many recipients
+            return layout.parse_head(content, name, str(store.place))
         except MissingObjectError:
             return None
-        return layout.parse_head(content, name, str(store.place))
+        except StoreError as exc:
+            if exc.error != "backup_invalid":
+                raise
+            return unreadable(name, exc)
 
     with ThreadPoolExecutor(REQUESTS) as pool:
         heads = [*pool.map(head, (one for one in catalog.objects.items() if one[0] not in journals))]
-        ends = list(pool.map(points, journals.values()))
-    heads += [one for some in ends for one in some]
-    if around is not None:
-        # The time can be within the first interval of the next journal.
-        earlier = sum(last.timing.on_server(last.finished_at) <= around for *_intact, last in ends)
-        for journal in list(journals.values())[earlier : earlier + 2]:
-            heads += [layout.head_of(journal, one) for one in journal.around(around)]
-    return sorted({one for one in heads if one is not None}, key=lambda one: one.name)
+        heads += [one for some in pool.map(points, journals.values()) for one in some]
+    return sorted(filter(None, heads), key=lambda one: one.name)
 
 
 def newest_readable(store: Store, account: str) -> layout.StoredSet | None:

@@ -33,7 +33,7 @@ from .marks import Mark, using
 from .ownership import other_repository, readable_set, require_other_account, require_own, require_unused
 from .repository import StoreRepository
 from .results import distrust_damaged
-from .sending import CopyOptions, described, lock_set, publish, store_data
+from .sending import CopyOptions, described, lock_set, never_locked, publish, store_data
 
 # An archive that follows the account removes only new sets. Each set that is held is an open file.
 _HELD = 100
@@ -153,6 +153,9 @@ class SetUpload(Upload):
         stale = {*lost, *(asked if options.resend else self._for_others(whole))}
         if there and there[-1] not in stale and not self._prolong(there[-1], always=not new):
             stale.add(there[-1])
+        # A killed run can also have published an older set last.
+        older = set(self._said.sending).intersection(there[:-1], self._seen) - stale
+        stale.update(name for name in older if self._was_never_locked(name) and not self._prolong(name, always=True))
         again = [one for one in whole if one.name in stale and self._has_all(one)]
         chosen = self._chosen = sorted([*again, *new], key=lambda one: one.name)
         require_elsewhere(store, chosen)
@@ -203,6 +206,10 @@ class SetUpload(Upload):
             return about.files <= self._described(one)[0].files
         except InvalidBackupError:
             return False
+
+    def _was_never_locked(self, name: str) -> bool:
+        locks, about = self._options.locks, self._seen[name]
+        return bool(locks and about and about.locked and never_locked(locks, about.key(self._account)))
 
     def _prolong(self, name: str, *, always: bool) -> bool:
         """Prolong the lock of a set because nothing has changed since then, or because a killed run has not locked it.

@@ -36,6 +36,7 @@ from .coding import compressed
 from .evidence import VERIFIED, Labels, keep_sets
 from .index import Files, Index, index_bytes, packed_bytes
 from .inherited import CLOSED, Heir
+from .journal import marker_key, set_key
 from .listing import StoredData
 from .marks import Mark, using, writing
 from .outline import Outlines
@@ -45,7 +46,7 @@ from .points import Points
 from .previous import StoredBackups
 from .records import rekey_records
 from .results import recorded_damage
-from .sending import CopyOptions, lock_set, publish, send, store_data
+from .sending import CopyOptions, lock, lock_packs, never_locked, publish, send, store_data
 from .sets import Source
 
 
@@ -106,8 +107,43 @@ class StoreWriter(SetWriter):
             self._batch.reset(self._index)
             last = self._last
             if last and last.point and last.is_growing and self._is_reusable(last):
-                self._points = Points(last.point.journal, number, last)
+                self._points = Points(last.point.journal, number, last, self._index.streams)
+            if not copies.check:
+                self._lock_previous(number)
             yield
+
+    def _lock(self, keys: t.Iterable[str]) -> None:
+        if self._copies.locks:
+            lock(self._store, keys, self._copies.locks)
+
+    def _repair(self, catalog: layout.Catalog) -> None:
+        """Rewrite the heads and markers that journals have lost."""
+        store, account = self._store, self._account
+        for journal in catalog.journals.values():
+            if journal.id not in catalog.markers:
+                store.put(marker_key(account, journal.id), [], 0)
+            last = journal.last_intact() if journal.derived else None
+            # Without its data, it is what a killed prune has left.
+            if last and self._holdings.is_listed(layout.point_of(journal, last)):
+                journal.updated()
+                self._lock([set_key(account, journal.first)])
+
+    def _lock_previous(self, number: int) -> None:
+        """Finish the locks of a run that was killed after its commit. `number`: of the next journal entry."""
+        store, account, last, locks = self._store, self._account, self._last, self._copies.locks
+        if not (locks and last and last.locked):
+            return
+        keys, unordered = [last.key(account)], False
+        if point := last.point:
+            journal = point.journal
+            keys += [] if journal.derived else [set_key(account, journal.first), marker_key(account, journal.id)]
+            # Release 1.2.0 locked an entry and its data at the same time.
+            unordered = "members" not in journal.entry(point.number).public
+            self._lock([journal.key(number - 1)] if number and last.is_growing else ())
+        if unordered or any(never_locked(locks, key) for key in keys):
+            self._lock(f"{account}/data/{last.name_of(one)}" for one in last.stored if self._holdings.has(one, last))
+            lock_packs(store, account, last, locks)
+            self._lock(keys)
 
     def _exclusions(self, stop: Stop) -> list[t.ContextManager[Mark | None]]:
         store, account = self._store, self._account
@@ -115,8 +151,11 @@ class StoreWriter(SetWriter):
 
     def _read_sets(self) -> None:
         store, account, path = self._store, self._account, self._outlines.path
-        self._sets = {name: BackupSet(name, os.path.join(path, name)) for name in layout.set_names(store, account)}
+        catalog = layout.Catalog(store, account)
+        self._sets = {name: BackupSet(name, os.path.join(path, name)) for name in catalog.names()}
         self._holdings = StoredData(store, account, at_once=True)
+        if not self._copies.check:
+            self._repair(catalog)
         if (last := self._open_newest()) and last.about:
             self._sets[last.name] = last
             protected = {name for one in last.about.vanished.values() for name in one.sets}
@@ -292,25 +331,34 @@ class StoreWriter(SetWriter):
         index = self._batch.index(streams)
         about = self._described(name, file, index)
         if self._points and not new:
-            about = self._points.append(self._prepared(about, file, locks), file, index)
+            about = self._commit_point(self._points, self._prepared(about, file, locks), file, index)
         else:
             content = _index_object(file, index)
             locked = about.locked or bool(not new and self._last and self._last.locked)
             objects = (*about.objects, content.digest)
             about = dataclasses.replace(about, index=content.digest, objects=objects, locked=locked)
             about = self._prepared(about, file, locks, content)
-            layout.close_journal(store, account)
+            self._lock(layout.close_journal(store, account))
             if not publish(store, account, about, replace=not new):
                 raise BackupError(
                     f"Another host copied a backup set named {name} to {store.place}/{account}. Use a separate prefix "
                     "for each host.",
                     error="store_other_repository",
                 )
-        if locks is not None:
-            lock_set(store, account, about, locks)
+            self._lock([about.key(account)])
         self._wrote(about, index)
         if {one.verified for one in self.previous.manifests.values()} == {"full"}:
             Labels(store, account).write(f"{name}.{VERIFIED}")
+
+    def _commit_point(
+        self, points: Points, about: layout.StoredSet, file: SetFile, index: Index, sent: t.Iterable[FileDigest] = ()
+    ) -> layout.StoredSet:
+        """Append a point whose data is locked, and lock what that has written."""
+        before = points.journal
+        about = points.append(about, file, index, self._batch.folder, sent)
+        head = [set_key(self._account, before.first)] if points.number == 1 or points.journal != before else []
+        self._lock([about.key(self._account), *head])
+        return about
 
     def _streams(self, file: SetFile) -> dict[str, Files]:
         """The files of each backup in the new set."""
@@ -332,7 +380,7 @@ class StoreWriter(SetWriter):
     def _prepared(
         self, about: layout.StoredSet, file: SetFile, locks: Locks | None, index: Content | None = None
     ) -> layout.StoredSet:
-        """Store all that has to be there before the set appears."""
+        """Store all that has to be there before the set appears, and with `locks` prolong the locks of all of it."""
         store, account, source = self._store, self._account, self._source
         missing = [one for one in about.objects if not self._holdings.has(one, about)]
         # For other recipients, stored data is encrypted again.
@@ -340,6 +388,13 @@ class StoreWriter(SetWriter):
         if index:
             readers[index.digest.sha256] = index.chunks
         about = store_data(self._holdings, about, readers, missing, self._copies.parallel, locks)
+        points = None if index else self._points
+        if locks:
+            lock_packs(store, account, points.with_earlier(about) if points else about, locks)
+        if locks and points:
+            self._lock([set_key(account, points.journal.first)] if points.number else ())
+            # Last, because its lock tells the next run how long the others last.
+            self._lock([marker_key(account, points.journal.id)])
         if self._last and self._last.key_digest != about.key_digest:
             rekey_records(store, account, about.all_recipients, self._heir.identities(self._last.recipients))
         needs = keep_sets(store, account, add=self._needed(file), needs=about.needs).needed
