@@ -25,6 +25,7 @@ from .._repository.errors import PathError
 from .._repository.local.directory import looks_like_backup, normal_path, os_errors, path_error
 from .._repository.local.sets import holds_sets
 from .._repository.local.wrong_path import REPOSITORY, SETS, STREAMS, kind, wrong_path_error
+from .._repository.window import describe_window
 from .argspec import OPENS, ArgumentSpec, positive
 from .module import Context, Outcome
 from .shared.sentences import report_sentence
@@ -96,6 +97,9 @@ def overview_of(found: Selection, *, title: str = "", limits: Limits) -> Json:
     """The content of a report. Raises PathError, StoreError."""
     overview = Overview(len(found.readers))
     accounts = [one.overview(overview) for one in found.readers]
+    for reader, account in zip(found.readers, accounts):
+        current = {row["stream"]: (row["newest"] or {}).get("current_at") or "" for row in account["streams"]}
+        account.update(describe_window(account["sets"], reader.history(window=True), current))
     return make_overview(found.path, accounts, overview.disk, title=title, limits=limits)
 
 

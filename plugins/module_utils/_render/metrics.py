@@ -9,7 +9,8 @@ from __future__ import annotations
 import re
 import typing as t
 
-from .overview import seconds, taken
+from .._base.times import SECOND, parse_ns
+from .overview import length, seconds, taken
 
 try:
     import prometheus_client.parser
@@ -27,6 +28,10 @@ METRICS = {
     "backup_expected_interval_seconds": "Expected interval between backups.",
     "backup_recovery_point_timestamp_seconds": "Oldest recovery point in the latest backup set. Messages stored after"
     " this time may not be backed up.",
+    "backup_recovery_window_start_timestamp_seconds": "Start of the newest range of continuous history.",
+    "backup_recovery_window_end_timestamp_seconds": "End of the newest range of continuous history.",
+    "backup_recovery_window_gaps": "Number of gaps in the recovery window, in which a stream has no intact backup.",
+    "backup_recovery_window_gap_seconds": "Total duration of the gaps in the recovery window.",
     "backup_last_verification_timestamp_seconds": "Time of the last successful full verification, 0 if never.",
     "backup_last_drill_timestamp_seconds": "Time of the last successful restore drill, 0 if never.",
     "backup_last_duration_seconds": "Duration of the run that created the latest backup set.",
@@ -89,6 +94,12 @@ def of_account(account: Json, problems: t.Sequence[Json], interval: float) -> t.
         "backup_streams": len(held),
         "backup_sets": len(whole),
     }
+    if window := account.get("recovery_window"):
+        values["backup_recovery_window_start_timestamp_seconds"] = parse_ns(window["from"]) / SECOND
+        values["backup_recovery_window_end_timestamp_seconds"] = parse_ns(window["to"]) / SECOND
+        if not account.get("encrypted"):
+            values["backup_recovery_window_gaps"] = len(window["gaps"])
+            values["backup_recovery_window_gap_seconds"] = sum(map(length, window["gaps"]))
     if account.get("encrypted"):  # without a key, nothing is known about its streams
         for name in ("recovery_point_timestamp_seconds", "size_bytes", "messages", "streams"):
             del values[f"backup_{name}"]

@@ -11,6 +11,7 @@ import statistics
 import typing as t
 
 from .._base.text import count, duration, size
+from .._base.times import SECOND, parse_ns
 
 Json = dict[str, t.Any]
 SCHEMA = "natsops.backups/1"
@@ -208,3 +209,8 @@ def trends(sets: t.Sequence[Json], now: float, max_unverified: float | None) -> 
     if before > _SMALL and newest["size"] < before / 2:
         text = f"The backup set shrank from a typical {size(before)} to {size(newest['size'])}. Check for missing data."
         yield "set_shrank", newest["set"], text
+
+
+def length(span: Json) -> float:
+    """The seconds of a time range."""
+    return (parse_ns(span["to"]) - parse_ns(span["from"])) / SECOND

@@ -10,15 +10,17 @@ import datetime
 import html
 import typing as t
 
-from .._base.text import count, duration, is_or_are, size
+from .._base.text import count, duration, is_or_are, size, time_ranges
 from .document import document, moment, table, text
 from .escaped import code, inline
-from .overview import seconds, taken
+from .overview import length, seconds, taken
 from .report import about_names
 
 Json = dict[str, t.Any]
 #: Sets with a column of their own; older ones are counted.
 COLUMNS = 14
+# The ranges and gaps that are shown for a stream. The JSON file has all of them.
+_RANGES = 5
 _MARKS = {
     "new": ("●", "", "new data"),
     "same": ("○", "dim", "unchanged since the previous set"),
@@ -135,7 +137,44 @@ def _account(account: Json) -> str:
     if older > 0:
         about.append(f"{count(older, 'older set')} {is_or_are(older)} not shown")
     note = f'<p class="dim">{"; ".join(about)}</p>'
-    return f"<h2>{text(account['account'])}</h2>{note}{charts(account)}{table(head, rows)}"
+    return f"<h2>{text(account['account'])}</h2>{note}{charts(account)}{table(head, rows)}{_window(account)}"
+
+
+def _window(account: Json) -> str:
+    summary, rows = _window_summary(account), _window_rows(account)
+    if not (summary or rows):
+        return ""
+    head = "<tr><th>Stream</th><th>Restorable</th><th>Gaps</th></tr>"
+    cells = (
+        f'<tr><th scope="row">{text(name)}</th>'
+        + "".join(f"<td>{'<br>'.join(map(text, lines))}</td>" for lines in columns)
+        + "</tr>"
+        for name, *columns in rows
+    )
+    return f"<h3>Point-in-time restore</h3><p>{text(summary)}</p>{table(head, cells) if rows else ''}"
+
+
+def _window_summary(account: Json) -> str:
+    if not (window := account.get("recovery_window")):
+        return ""
+    gaps = f"{count(len(window['gaps']), 'gap')} of {duration(sum(map(length, window['gaps'])))} in total"
+    known = "Listing its gaps requires a key" if account.get("encrypted") else gaps if window["gaps"] else "No gaps"
+    return f"Recovery window: {time_ranges([window])}. {known}."
+
+
+def _window_rows(account: Json) -> list[tuple[str, list[str], list[str]]]:
+    """The newest ranges and gaps of each stream. Nightly full backups are only points, which the sets show."""
+
+    def newest(spans: t.Sequence[Json]) -> list[str]:
+        lines = [f"{time_ranges([one])} ({duration(length(one))})" for one in reversed(spans[-_RANGES:])]
+        return [*lines, f"and {len(spans) - _RANGES:,} earlier"] if len(spans) > _RANGES else lines or ["none"]
+
+    chained = {row["stream"] for row in account["streams"] if any("since" in one for one in row["cells"].values())}
+    return [
+        (name, newest(one["ranges"]), newest(one["gaps"]))
+        for name, one in account.get("restorable", {}).items()
+        if account["recovery_window"] or name in chained
+    ]
 
 
 def _row(row: Json, shown: t.Sequence[str]) -> str:
@@ -146,7 +185,7 @@ def _row(row: Json, shown: t.Sequence[str]) -> str:
         parts += [
             f'<td class="num">{cell["messages"]:,}</td>',
             f'<td class="num">{size(cell["size"])}</td>',
-            f"<td>{moment(cell.get('current_at') or cell['backed_up'])}{_since(cell)}</td>",
+            f"<td>{moment(cell.get('current_at') or cell['backed_up'])}</td>",
             f"<td>{_verified(cell)}</td>",
             f"<td>{_drill(cell['drill'])}</td>",
         ]
@@ -159,11 +198,6 @@ def _row(row: Json, shown: t.Sequence[str]) -> str:
             f'<td class="mark {kind}" title="{text(name)}: {meaning}"><span aria-label="{meaning}">{mark}</span></td>'
         )
     return f"<tr>{''.join(parts)}</tr>"
-
-
-def _since(cell: Json) -> str:
-    """From when on each moment can be restored, for a backup with increments."""
-    return f"<small>point-in-time restore from {moment(cell['since'])}</small>" if cell.get("since") else ""
 
 
 def mark_of(cell: Json | None) -> tuple[str, str, str]:
@@ -280,6 +314,9 @@ def markdown(overview: Json) -> str:
             [_markdown_row(row) for row in account["streams"]],
             numbers=("messages", "size"),
         )
+        lines += ["", summary] if (summary := _window_summary(account)) else []
+        if rows := [(name, "; ".join(ranges), "; ".join(gaps)) for name, ranges, gaps in _window_rows(account)]:
+            lines += ["", *_table(("stream", "restorable", "gaps"), rows)]
     for sentence in _about_names(overview):
         lines += ["", sentence]
     return "\n".join(lines) + "\n"
@@ -306,8 +343,7 @@ def _markdown_row(row: Json) -> tuple[str, ...]:
         row["stream"],
         f"{cell['messages']:,}",
         size(cell["size"]),
-        _moment(cell.get("current_at") or cell["backed_up"])
-        + (f", point-in-time restore from {_moment(cell['since'])}" if cell.get("since") else ""),
+        _moment(cell.get("current_at") or cell["backed_up"]),
         "damaged" if cell["problems"] else "suspect" if cell.get("suspect") else wording,
         f"{drill['status']} {_moment(drill['time'])}" if drill else "never",
     )

@@ -11,10 +11,13 @@ import typing as t
 from .._base.notes import Note
 from .._base.times import format_time
 from .._nats.model import Json
+from .._snapshot.states import time_ns
 from .local.set_file import Member
 from .local.sets import BackupSet, in_ns
 from .manifest import Manifest
 
+#: The intact backups of an account, each with its entry in a set.
+History = t.Iterable[tuple[Manifest, t.Optional[Member]]]
 #: The causes of the warning `older_backup`.
 FAILED, CHAIN_ENDED, HISTORY_MISSING = "later_backups_failed", "chain_ended", "history_missing"
 
@@ -35,9 +38,9 @@ class Span(t.NamedTuple):
         return {"from": time_text(self.first), "to": time_text(self.last)}
 
 
-def time_text(time_ns: int) -> str:
+def time_text(at: int) -> str:
     """A time in results. It is not rounded, because it could then lie outside of its range."""
-    return format_time(time_ns, 9 if time_ns % 1000 else 6)
+    return format_time(at, 9 if at % 1000 else 6)
 
 
 def span_of(manifest: Manifest, member: Member | None = None) -> Span:
@@ -81,12 +84,19 @@ def joined(spans: t.Iterable[Span]) -> list[Span]:
     return found
 
 
-def restorable(account: str, history: t.Iterable[tuple[Manifest, Member | None]]) -> list[Json]:
-    """The ranges and gaps of each stream. `history`: the intact backups of an account."""
-    spans: dict[str, list[Span]] = {}
+def restorable(account: str, history: History) -> list[Json]:
+    """The ranges and gaps of each stream."""
+    return [{"account": account, "stream": name, **_with_gaps(own)} for name, own in _by_stream(history)[0].items()]
+
+
+def _by_stream(history: History) -> tuple[dict[str, list[Span]], dict[str, int]]:
+    """The ranges of each stream, and when it was first created."""
+    spans, created = dict[str, list[Span]](), dict[str, int]()
     for manifest, member in history:
-        spans.setdefault(manifest.stream, []).append(span_of(manifest, member))
-    return [{"account": account, "stream": stream, **_with_gaps(joined(own))} for stream, own in sorted(spans.items())]
+        name, span = manifest.stream, span_of(manifest, member)
+        spans.setdefault(name, []).append(span)
+        created[name] = min(created.get(name, span.first), time_ns(manifest.created) or span.first)
+    return {name: joined(own) for name, own in sorted(spans.items())}, created
 
 
 def _with_gaps(ranges: t.Sequence[Span]) -> Json:
@@ -103,3 +113,24 @@ def continuous_history(sets: t.Iterable[BackupSet]) -> list[Span]:
         for one in sets
         if (about := one.about) and about.timing.since
     )
+
+
+def describe_window(sets: t.Iterable[Json], history: History, current: t.Mapping[str, str]) -> Json:
+    """`restorable` and `recovery_window` of an account in a report.
+
+    The window is the newest range of continuous history. Its gaps are the times in it for which a stream lacks a
+    backup. `sets`: from `describe_set`. `current`: how far the streams of the newest set reach if they are intact.
+    """
+    ranges, created = _by_stream(history)
+    continuous = joined(Span(in_ns(one["from"]), in_ns(one["to"])) for each in sets for one in each["continuous"])
+    found: Json = {"restorable": {name: _with_gaps(own) for name, own in ranges.items()}, "recovery_window": None}
+    if not continuous:
+        return found
+    window, gaps = continuous[-1], list[Span]()
+    for name in ranges.keys() | current.keys():
+        own = ranges.get(name, [])
+        starts = (created.get(name, 0), *(one.last for one in own))
+        ends = (*(one.first for one in own), time_ns(current.get(name)))
+        gaps += (Span(max(start, window.first), min(end, window.last)) for start, end in zip(starts, ends))
+    gaps = joined(one for one in gaps if one.first < one.last)
+    return {**found, "recovery_window": {**window.dump(), "gaps": [one.dump() for one in gaps]}}

@@ -6,13 +6,15 @@
 from __future__ import annotations
 
 import datetime
+import json
 
 import pytest
+from prometheus_client.parser import text_string_to_metric_families
 
 from integration import rounds
 from integration.rounds import create_stream, publish
 from servers import oracle
-from servers.ansible import run_module
+from servers.ansible import play, run_module
 from servers.packages import from_conda
 
 DAY = 86400
@@ -197,3 +199,73 @@ def test_until_warns_beyond_the_end_of_its_backup(host):
             rounds.delete_all(host.server)
             done = host.run(f"{module}_restore", until=until, **source)
             assert (parsed(done["recovery_point"]), done["warning_kinds"]) == (parsed(reached), kinds)
+
+
+def test_the_report_and_the_metrics_show_the_window_and_its_gaps(host, tmp_path):
+    def shown():
+        host.run("backup_report", dest=str(tmp_path / "report.html"))
+        host.run("backup_metrics", dest=str(tmp_path / "nats.prom"))
+        families = text_string_to_metric_families((tmp_path / "nats.prom").read_text())
+        metrics = {one.name.partition("recovery_window_")[2]: one.samples[0].value for one in families}
+        return json.loads((tmp_path / "report.json").read_text())["accounts"][0], metrics
+
+    create_stream(host.server, "IDLE")
+    publish(host.server, "IDLE.a", b"1")
+    host.nightly()
+    first, _picture = host.write(1)
+    host.interval()
+    account, metrics = shown()
+    assert (account["recovery_window"]["gaps"], metrics["gaps"], metrics["gap_seconds"]) == ([], 0, 0)
+    rounds.delete(host.server, ["ORDERS"])
+    create_stream(host.server, "ORDERS")
+    missing, _picture = host.write(2)
+    host.nightly()
+    last, _picture = host.write(1)
+    host.interval()
+    account, metrics = shown()
+    (gap,) = account["recovery_window"]["gaps"]
+    assert parsed(first) < parsed(gap["from"]) < parsed(missing) < parsed(gap["to"]) < parsed(last)
+    assert account["restorable"]["ORDERS"]["ranges"] == host.restorable()["ranges"]
+    assert metrics["start_timestamp_seconds"] < parsed(first).timestamp()
+    assert metrics["end_timestamp_seconds"] > parsed(last).timestamp()
+    seconds = (parsed(gap["to"]) - parsed(gap["from"])).total_seconds()
+    assert (metrics["gaps"], metrics["gap_seconds"]) == (1, pytest.approx(seconds, abs=0.001))
+    for name in ("report.html", "report.md"):
+        assert f"{gap['from'][:19].replace('T', ' ')} UTC to" in (tmp_path / name).read_text()
+
+
+@pytest.mark.slow
+def test_the_playbooks_keep_the_window_and_report_the_time_reached(host, tmp_path):
+    def runbook(name, **variables):
+        variables = {
+            "jetstream_accounts": [{"name": "APP", **host.server.connection()}],
+            "jetstream_repository": host.path.removesuffix("/APP"),
+            "jetstream_reports": str(tmp_path / "reports"),
+            **variables,
+        }
+        task = {"ansible.builtin.include_role": {"name": f"natsops.jetstream.{name}"}}
+        print(play([task], "-e", json.dumps(variables), env={"NATS_URL": host.server.url}).output)
+        report = json.loads(max((tmp_path / "reports").rglob(f"{name}-2*.json")).read_text())
+        assert report["outcome"] == "done", report
+        return report
+
+    for days in (3, 2):
+        host.ahead = -days * DAY
+        host.write(1)
+        host.nightly()
+    host.ahead = -30
+    before, expected = host.write(20)
+    host.interval()
+    host.purge()
+    host.write(1)
+    report = runbook("backup", backup_mode="full", backup_keep={"recovery_window": "1d"})
+    assert "recovery window: 2" in report["results"][-1]["detail"]
+    rounds.delete_all(host.server)
+    report = runbook("restore", restore_before=before)
+    assert not rounds.differences(expected, oracle.picture(host.server))
+    assert parsed(report["streams"][0]["recovery_point"]) == parsed(before)
+    for more in ({}, {"restore_streams": ["ORDERS"], "restore_stream_name": "COPY"}):
+        rounds.delete_all(host.server)
+        report = runbook("restore", restore_before="2099-01-01T00:00:00Z", **more)
+        assert report["streams"][0]["recovery_point"] == host.restorable()["ranges"][-1]["to"]
+        assert "older_backup" in [one["code"] for one in report["warning_details"]]

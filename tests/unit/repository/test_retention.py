@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
 from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep, kept_by
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile, Timing
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
 
 from unit.mentions import Mentions
@@ -92,3 +93,38 @@ def test_more_days_than_the_calendar_has() -> None:
 @pytest.mark.parametrize(("days", "period"), [(1, "1 day"), (1.5, "1.5 days")])
 def test_the_reason_names_the_period(days, period):
     assert kept_by(DAILY, Keep(days=days), NOW)[DAILY[-1].name] == [Mentions(period)]
+
+
+def twice_a_day(continuous: range) -> list[BackupSet]:
+    """Sets at 01:00 and 02:00 of each day of December. Those of these days have continuous history."""
+    return [
+        dataclasses.replace(one, about=dataclasses.replace(one.about, timing=Timing(since=one.finished_at)))
+        if day in continuous
+        else one
+        for day in range(1, 32)
+        for one in sets(f"2026-12-{day:02} 01", f"2026-12-{day:02} 02")
+    ]
+
+
+@pytest.mark.parametrize(
+    ("continuous", "rules", "days"),
+    [
+        (range(32), {"daily": 30}, range(25, 32)),
+        (range(32), {"daily": 3}, range(30, 32)),
+        (range(32), {"last": 1}, []),
+        (range(32), {"daily": 30, "recovery_window": "0d"}, []),
+        (range(32), {"last": 1, "recovery_window": "10d"}, range(22, 32)),
+        (range(0), {"daily": 30}, []),
+        (range(0), {"daily": 30, "recovery_window": "2d"}, range(30, 32)),
+        (range(20), {"daily": 30}, []),
+        (range(27, 29), {"daily": 30}, range(27, 29)),
+    ],
+)
+def test_the_recovery_window_keeps_the_sets_that_no_daily_rule_does(continuous, rules, days) -> None:
+    found = kept(twice_a_day(continuous), **rules)
+    assert [one for one in found if one.endswith(" 01")] == [f"{day}.12.26 01" for day in days]
+
+
+def test_the_recovery_window_keeps_the_last_set_before_it_also_after_backups_stop() -> None:
+    for now in (NOW, NOW + datetime.timedelta(days=90)):
+        assert kept(DAILY, now, recovery_window="36h") == ["29.12.26 02", "30.12.26 02", "31.12.26 02"]

@@ -17,6 +17,7 @@ from ..._snapshot.report import ERROR
 from ..local.set_file import Member
 from ..local.sets import BackupSet, age
 from ..prune import Pin
+from ..window import continuous_history
 from .backup import Backup
 from .records import checked_json, drilled_json, last_check, last_drill, why_suspect
 
@@ -59,6 +60,7 @@ def describe_set(one: BackupSet, first: bool) -> Json:
         **with_both_names({"finished_at": one.finished_at}),
         "checked": (about.checked or about.finished_at) if about else "",
         "trouble": one.trouble or ("" if one.whole else "the backup run did not finish"),
+        "continuous": [span.dump() for span in continuous_history([one])],
     }
 
 
