@@ -34,8 +34,9 @@ class Host:
         library = from_conda("libfaketime", "0.9.8", "lib/faketime/libfaketime.so.1")
         clock = {"LD_PRELOAD": str(library), "FAKETIME": f"{self.ahead:+}", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
         login = {} if module.startswith("backup_") else self.server.connection()
-        more = {"env": clock} if self.ahead else {}
-        done = run_module(f"jetstream_{module}", {**login, "path": self.path, **options}, **more)
+        done = run_module(
+            f"jetstream_{module}", {**login, "path": self.path, **options}, env=clock if self.ahead else None
+        )
         assert not done.get("failed"), done
         return done
 
@@ -241,10 +242,11 @@ def test_the_playbooks_keep_the_window_and_report_the_time_reached(host, tmp_pat
             "jetstream_accounts": [{"name": "APP", **host.server.connection()}],
             "jetstream_repository": host.path.removesuffix("/APP"),
             "jetstream_reports": str(tmp_path / "reports"),
+            "jetstream_fetch_path": str(tmp_path / "fetched"),
             **variables,
         }
         task = {"ansible.builtin.include_role": {"name": f"natsops.jetstream.{name}"}}
-        print(play([task], "-e", json.dumps(variables), env={"NATS_URL": host.server.url}).output)
+        play([task], "-e", json.dumps(variables), env={"NATS_URL": host.server.url})
         report = json.loads(max((tmp_path / "reports").rglob(f"{name}-2*.json")).read_text())
         assert report["outcome"] == "done", report
         return report
@@ -264,7 +266,7 @@ def test_the_playbooks_keep_the_window_and_report_the_time_reached(host, tmp_pat
     report = runbook("restore", restore_before=before)
     assert not rounds.differences(expected, oracle.picture(host.server))
     assert parsed(report["streams"][0]["recovery_point"]) == parsed(before)
-    for more in ({}, {"restore_streams": ["ORDERS"], "restore_stream_name": "COPY"}):
+    for more in ({}, {"restore_account": "APP", "restore_streams": ["ORDERS"], "restore_stream_name": "COPY"}):
         rounds.delete_all(host.server)
         report = runbook("restore", restore_before="2099-01-01T00:00:00Z", **more)
         assert report["streams"][0]["recovery_point"] == host.restorable()["ranges"][-1]["to"]

@@ -93,8 +93,6 @@ class Follow:
         self._session: Session | None = None
         self._pool: ReaderPool | None = None
         self._listed = 0.0
-        #: No time between the end of a chain and the next full backup can be restored. So that follows at once.
-        self._hurry = False
         #: Since when every interval was denied, on the monotonic clock.
         self._denied_since: float | None = None
         self.known = Known()
@@ -146,16 +144,16 @@ class Follow:
                     await self._close()
                 pause = _RETRY
                 self._say()
-                if self.done.denied or (last and (self._stop.is_set() or not self._hurry)):
+                if self.done.denied or (last and (self._stop.is_set() or not self.known.ended)):
                     break
-                if not self._hurry:
+                # No time between the end of a chain and the next full backup can be restored. So that follows at once.
+                if not self.known.ended:
                     await self._pause(min(begun + self._interval, self._end))
         finally:
             await self._close()
         return self.done
 
     async def _one(self) -> None:
-        hurried, self._hurry = self._hurry, False
         session = await self._open()
         self._pool = self._pool or ReaderPool(session.js, self._interval)
         one = Interval(session, self._repository, self._writer, self._options, self.known, self._pool)
@@ -178,7 +176,7 @@ class Follow:
                 done.notes.setdefault(str(note), note)
         if self._listed:
             done.lags.append(self.behind)
-        self._listed, self._hurry = one.listed, not hurried and one.has_ended_a_chain()
+        self._listed = one.listed
 
     async def _count_missing(self) -> None:
         """Keep the metrics current while the store is away."""

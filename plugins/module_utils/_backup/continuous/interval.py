@@ -137,11 +137,8 @@ class Interval(SetBackup):
         # The set before each merge stays, so chains that can be merged end together.
         return 1 if self._backups.can_merge else 1 - zlib.crc32(stream.encode()) % _GROUPS / (2 * _GROUPS)
 
-    def has_ended_a_chain(self) -> bool:
-        """After the run: whether a stream has got its last increment before a full backup."""
-        return bool(self._known.ended)
-
     def _ended_chains(self) -> set[str]:
+        """The streams that have got their last increment before a full backup."""
         options = functools.cache(lambda share: dataclasses.replace(self._options.stream, chain_share=share))
         return {
             name

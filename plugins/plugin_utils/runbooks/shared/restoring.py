@@ -631,7 +631,8 @@ def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
                 kept = (one.get("safety_backup") or {}).get("path")
                 if kept:
                     detail += f"; safety backup: {kept}"
-                detail += _moment((one.get("selected") or {}).get("moment") or {}) or _reached(one)
+                lies = (one.get("selected") or {}).get("moment") or {}
+                detail += ("" if lies.get("exact") else _reached(one)) + _moment(lies)
                 results.append(result_entry("restore", label(run, one), one["status"], detail))
     return results
 
