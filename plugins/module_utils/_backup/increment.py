@@ -109,6 +109,7 @@ async def take_increment(
             state=state,
             consumers=tuple(one.dump() for one in records),
             gone=head.gone,
+            unchanged_until=source.unchanged_until if source.unchanged_until > manifest.recovery_ns else 0,
             sources=tuple(vars(one) for one in sources),
         )
         taken = format_time(moment.time_ns, 6)

@@ -61,6 +61,8 @@ class BackupOptions:
     seamless: bool = False
     #: Begin a new chain, even if the stream has not changed since the last increment.
     renew: bool = False
+    #: When a run last found the stream as its previous backup has it; see `Moment`.
+    unchanged_until: int = 0
     reads_memory: bool = False
     positions: tuple[ConsumerInfo, ...] | None = None
     #: The open readers of a continuous backup.

@@ -57,6 +57,8 @@ class Source:
     fence: str = ""
     #: The last recovery point of the earlier backup, if the stream is still as it was then.
     unchanged_since: str = ""
+    #: See `BackupOptions`.
+    unchanged_until: int = 0
 
 
 async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, ...]:

@@ -16,7 +16,7 @@ import typing as t
 from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.threads import Worker, entered, in_thread
-from .._base.times import format_time, now
+from .._base.times import SECOND, format_time, now
 from .._nats.errors import NatsError
 from .._nats.model import Listing, StreamInfo, StreamState
 from .._nats.session import Session
@@ -28,6 +28,7 @@ from .._repository.local.directory import Staging
 from .._repository.local.set_file import Member, SetFile, Timing, Vanished, is_complete, member_of
 from .._repository.local.sets import (
     BackupSet,
+    in_ns,
     is_set_name,
     set_name,
 )
@@ -41,8 +42,12 @@ from .._snapshot.states import time_ns, traits_of
 from .._store.place import StoreError
 from .account import AccountBackup, AccountOptions
 from .continuity import has_same_history, live_overlap, logged_merges, merged_since
+from .options import BackupOptions
 from .order import left_behind
 from .plan import AS_BEFORE
+
+# Until then, a continuous backup that does not run is taken to have an outage.
+_RETIRED_AFTER = 7 * 86400 * SECOND
 
 
 class SetBackup(AccountBackup):
@@ -51,8 +56,6 @@ class SetBackup(AccountBackup):
     `set`: the name of the new set, or of the newest one if nothing has changed. In check mode it is empty if a new set
     would be added.
     """
-
-    _CONTINUOUS = False
 
     def __init__(
         self,
@@ -192,9 +195,20 @@ class SetBackup(AccountBackup):
         self._require_account(found.about if found else None)
         return found
 
+    def _continuous_at(self) -> str:
+        """When a continuous backup last ran; empty if there is none, or it has been retired."""
+        at = self._previous.about.timing.continuous_at if self._previous and self._previous.about else ""
+        return at if at and time.time_ns() - in_ns(at) < _RETIRED_AFTER else ""
+
+    def _options_for(self, info: StreamInfo) -> BackupOptions:
+        options, member = super()._options_for(info), self._previous.streams.get(info.name) if self._previous else None
+        if member is None or options.mode == "full":
+            return options
+        return dataclasses.replace(options, unchanged_until=time_ns(member.current_at))
+
     def _choose_mode(self) -> None:
-        options, about = self._options.stream, self._previous.about if self._previous else None
-        mode, continuous = options.mode, self._CONTINUOUS or bool(about and about.timing.continuous)
+        options = self._options.stream
+        mode, continuous = options.mode, bool(self._continuous_at())
         if mode == AS_BEFORE:
             paths = (self._place(name) for name, one in self._before().items() if one.digest)
             mode = "auto" if continuous or any(map(self._backups.has_increments, paths)) else "full"
@@ -311,7 +325,7 @@ class SetBackup(AccountBackup):
             vanished=self._vanished,
             consistent=consistent,
             merging=self._merging,
-            timing=timing._replace(continuous=timing.continuous or self._CONTINUOUS),
+            timing=timing._replace(continuous_at=self._continuous_at()),
         )
         await in_thread(lambda _stop: self._writer.confirm(previous, about))
 
@@ -370,6 +384,8 @@ class SetBackup(AccountBackup):
         """A seamless run continues the history of the previous set."""
         offset = max((info.clock_offset() for info in self._streams), default=0)
         if not self._options.stream.seamless:
-            return Timing(offset)
+            return Timing(offset, continuous_at=self._continuous_at())
         since = max((one.current_at for one in members.values()), default="") or self._moment
-        return Timing(offset, format_time(self._previous.finished_ns, 6) if self._previous else since, self._CONTINUOUS)
+        return Timing(
+            offset, format_time(self._previous.finished_ns, 6) if self._previous else since, self._continuous_at()
+        )

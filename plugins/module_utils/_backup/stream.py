@@ -150,7 +150,7 @@ async def _increment(
     from .._repository.local.merge import Wanted, merge, merge_in_place  # noqa: PLC0415
     from .increment import take_increment  # noqa: PLC0415
 
-    source = plan.source
+    source = dataclasses.replace(plan.source, unchanged_until=options.unchanged_until)
 
     def is_due(manifest: Manifest | None, more: int) -> bool:
         long = manifest is not None and previous.can_merge and is_too_long(manifest, options, more=more)

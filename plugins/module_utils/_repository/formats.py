@@ -121,7 +121,7 @@ _VANISHED = s.record(
     {"given_up": s.moment_or_nothing, "exists": s.flag, "others": s.listed(_SET_NAME)},
     only=True,
 )
-TIMING: s.Shape = s.record({}, {"clock_offset": s.whole, "since": s.moment, "continuous": s.flag})
+TIMING: s.Shape = s.record({}, {"clock_offset": s.whole, "since": s.moment, "continuous_at": s.moment})
 SET: s.Shape = s.record(
     {"account": s.text, "finished_at": s.moment, "complete": s.flag, "streams": s.mapped(_MEMBER)},
     {

@@ -36,9 +36,11 @@ def with_recovery_point(result: RestoreResult, requested: int | None, behind: Be
 
 
 def complete_until(snapshot: ChainSnapshot, lies: Json) -> str:
-    """The earlier of two recovery points if messages came and went between them. `lies`: from `lies_between`."""
-    later = None if snapshot.exact else snapshot.last
-    return str(lies["from"]) if later and later.messages < later.last_seq - later.after else ""
+    """The last certain time, if messages came and went between two recovery points. `lies`: from `lies_between`."""
+    later = snapshot.last
+    if snapshot.exact or later is None or later.messages >= later.last_seq - later.after:
+        return ""
+    return time_text(max(in_ns(lies["from"]), later.unchanged_until))
 
 
 def ends_before(backup: Backup, requested: int | None) -> Behind | None:

@@ -156,7 +156,7 @@ def test_new_chains_and_nightly_backups_leave_no_gap(host):
     points = []
     for number in range(7):
         points.append(host.write(2))
-        done = host.nightly() if number == 3 else host.interval(chain_max="2")
+        done = host.nightly() if number in (3, 4) else host.interval(chain_max="2")
         assert done["warning_details"] == []
     (newest,) = host.run("backup_info", set="latest")["backups"]
     assert newest.get("increments", 0) <= 2
@@ -165,16 +165,26 @@ def test_new_chains_and_nightly_backups_leave_no_gap(host):
     host.restores_exactly(points)
 
 
+def test_nightly_backups_are_full_again_a_week_after_the_last_continuous_one(host):
+    host.interval()
+    for days, incremental in ((6, True), (8, False)):
+        host.ahead = days * DAY
+        host.write(1)
+        assert ("new_messages" in host.nightly()["streams"][0]) == incremental
+
+
 def test_messages_that_came_and_went_limit_the_recovery_point(host):
     host.write(2)
     host.interval()
+    host.interval()
+    idle = host.restorable()["ranges"][0]["to"]
     before, _unknown = host.write(20)
     host.purge()
     host.interval()
     rounds.delete_all(host.server)
     done = host.run("account_restore", before=before)
     assert (done["streams"][0]["messages"], done["warning_kinds"]) == (2, ["moment_between"])
-    assert done["recovery_point"] == host.restorable()["ranges"][0]["from"]
+    assert done["recovery_point"] == idle != host.restorable()["ranges"][0]["from"]
 
 
 def test_a_stream_without_a_backup_at_that_time_is_named(host):

@@ -14,6 +14,7 @@ import zlib
 
 from ..._base.notes import Note
 from ..._base.threads import Worker, in_thread
+from ..._base.times import now
 from ..._nats.model import ConsumerInfo, Listing, StreamInfo
 from ..._nats.session import Session
 from ..._repository.checks.compare import MARKER
@@ -47,8 +48,6 @@ _GROUPS = 32
 
 class Interval(SetBackup):
     """One backup of an account in a row of many. `writer`, `known` and `pool` go from one to the next."""
-
-    _CONTINUOUS = True
 
     def __init__(
         self,
@@ -126,6 +125,9 @@ class Interval(SetBackup):
 
     async def _release(self, about: SetFile) -> list[Note]:
         return [] if self._same and not self._recovered else await super()._release(about)
+
+    def _continuous_at(self) -> str:
+        return now(0)
 
     def _options_for(self, info: StreamInfo) -> BackupOptions:
         # A stream that is taken again needs the latest possible moment.

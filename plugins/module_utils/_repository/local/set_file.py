@@ -89,8 +89,8 @@ class Timing(t.NamedTuple):
     clock_offset: int = 0
     #: Where the continuous history of this set, or of its journal, begins; empty without any.
     since: str = ""
-    #: Whether a continuous backup wrote or confirmed it. The next backup then continues its chains.
-    continuous: bool = False
+    #: When a continuous backup last ran, on the host's clock. For a while, other backups extend its chains.
+    continuous_at: str = ""
 
     @classmethod
     def load(cls, body: Json) -> Timing:
@@ -109,7 +109,8 @@ class Timing(t.NamedTuple):
         """For the history that begins with the set `first`, if there is one. Releases before 1.3.0 stored only that."""
         if self.since or not first:
             return self
-        return self._replace(since=format_time(moment(first, "backup set") + self.clock_offset), continuous=True)
+        began = moment(first, "backup set")
+        return self._replace(since=format_time(began + self.clock_offset), continuous_at=format_time(began))
 
 
 @dataclasses.dataclass(frozen=True)

@@ -140,6 +140,8 @@ class Moment:
     - after: the messages of this increment come after this sequence. messages: their number.
     - config, state: as in the JetStream API. consumers, sources: records of them, as in a manifest.
     - gone: the deleted messages between the first and the last sequence.
+    - unchanged_until: the stream was still as at the moment before until this time; 0 if unknown. It follows the
+      compressed content, because releases before 1.3.0 reject a new field in it.
     """
 
     time_ns: int
@@ -150,6 +152,7 @@ class Moment:
     consumers: tuple[dict[str, Any], ...]
     gone: Ranges
     sources: Sequence[dict[str, Any]] = ()
+    unchanged_until: int = 0
 
     @property
     def first_seq(self) -> int:
@@ -180,24 +183,27 @@ class Moment:
             **({"sources": self.sources} if self.sources else {}),
         }
         packed = zlib.compress(json.dumps(content, separators=(",", ":")).encode())
+        packed += self.unchanged_until.to_bytes(8, "little") if self.unchanged_until else b""
         return write_entry(NAME, self.time_ns, 0, zlib.compress(self.gone.dump()), packed)
 
     @classmethod
     def load(cls, entry: Entry) -> Moment:
         """Read an entry. Raises FormatError tail_invalid."""
         try:
-            content = parse_json(_unpacked(entry.payload or b"", _MOST_CONTENT), MOST_METADATA)
+            text, rest = _unpacked(entry.payload or b"", _MOST_CONTENT)
+            content = parse_json(text, MOST_METADATA)
             check(content, _CONTENT)
             content["consumers"], content["state"] = tuple(content["consumers"]), StreamState(content["state"])
-            gone = Ranges.load(_unpacked(entry.header or b"", _MOST_GONE))
-            return cls(time_ns=entry.time_ns, gone=gone, **content)
+            gone = Ranges.load(_unpacked(entry.header or b"", _MOST_GONE)[0])
+            return cls(time_ns=entry.time_ns, gone=gone, unchanged_until=int.from_bytes(rest[:8], "little"), **content)
         except (ValueError, KeyError, TypeError, zlib.error) as error:
             raise FormatError("tail_invalid", f"cannot read a recovery point: {error}", entry.place) from None
 
 
-def _unpacked(data: bytes, most: int) -> bytes:
+def _unpacked(data: bytes, most: int) -> tuple[bytes, bytes]:
+    """The content, and the bytes after it."""
     parser = zlib.decompressobj()
     content = parser.decompress(data, most)
     if not parser.eof:
         raise ValueError(f"it is truncated or exceeds {most} bytes")
-    return content
+    return content, parser.unused_data
