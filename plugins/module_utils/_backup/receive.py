@@ -38,6 +38,7 @@ from .._nats.release_lines import ServerText
 from .._nats.window import open_window
 from .._repository.errors import SnapshotError, StalledError
 from .._snapshot.check.quick import QuickCheck
+from .._snapshot.codec.s2 import S2_IDENTIFIER, salt
 from .._snapshot.report import SnapshotReport
 from .options import LARGEST_CHUNK, Transfer
 
@@ -404,7 +405,9 @@ class DataWriter:
         return self.received < _SMALL
 
     def write(self, chunk: Chunk) -> None:
-        """Queue a chunk. Its bytes must never change."""
+        """Queue a chunk. Its bytes must never change. The salt goes after the stream identifier."""
+        if 0 < (at := len(S2_IDENTIFIER) - self.received) <= len(chunk):
+            chunk = b"".join((chunk[:at], salt(), chunk[at:]))
         self.pending += len(chunk)
         self.received += len(chunk)
         self._kept.append(chunk)

@@ -9,6 +9,7 @@ import contextlib
 import datetime
 import os
 import re
+import time
 
 import pytest
 
@@ -42,14 +43,14 @@ def test_round_trip(jobs, kind):
         run = jobs.start()
         jobs.settle()
         publish(jobs.server, "ORDERS.a", b"3")
-        time, picture = datetime.datetime.now(datetime.timezone.utc).isoformat(), oracle.picture(jobs.server)
+        before, picture = datetime.datetime.now(datetime.timezone.utc).isoformat(), oracle.picture(jobs.server)
         with Publisher(jobs.server, "ORDERS.a", pause=0.02):
             jobs.settle()
             jobs.run("account_backup", **backup, mode="incremental")
             jobs.settle()
         assert ended(run)["failures"] == []
         newest = oracle.picture(jobs.server)
-        jobs.restores(picture, before=time)
+        jobs.restores(picture, before=before)
         pruned = run_module(
             "jetstream_backup_prune", {"path": jobs.where["path"], "store": store.options, "keep_last": 1}
         )
@@ -74,3 +75,20 @@ def test_each_commit_holds_a_lock_only_without_conditional_writes(jobs, kind):
             commits.append(locked)
     assert set(commits) == ({True} if kind is Rclone else {True, False})
     assert sum(one.is_conditional and "/at-work/" in one.path for one in proxy.requests) == 1
+
+
+@pytest.mark.slow
+def test_object_lock_and_versions_on_seaweedfs(jobs):
+    with SeaweedFS() as store:
+        client = store.client()
+        client.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+        jobs.where.update(path="s3://locked/APP", store=store.options)
+        jobs.run("account_backup", sets=True, lock_days=1)
+        publish(jobs.server, "ORDERS.a", b"3")
+        jobs.run("account_archive", duration=0.01, lock_days=1)
+        intact = datetime.datetime.now(datetime.timezone.utc).isoformat()
+        time.sleep(1)  # the store's timestamps have whole seconds
+        for one in client.list_objects_v2(Bucket="locked", Prefix="APP/data/")["Contents"]:
+            assert client.get_object_retention(Bucket="locked", Key=one["Key"])["Retention"]["Mode"] == "GOVERNANCE"
+            client.put_object(Bucket="locked", Key=one["Key"], Body=b"overwritten")
+        jobs.restores(as_of=intact)

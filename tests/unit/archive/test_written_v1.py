@@ -56,6 +56,7 @@ def whole_seconds(consumer):
 def test_compiled_and_plain_checksums_are_equal(monkeypatch):
     """Records of every size up to some hundred bytes, with and without headers, in several blocks."""
     assert signing.compiled_hashes() is not None, "numba, which tests/requirements.txt asks for, is not installed"
+    monkeypatch.setattr(f"{V1Writer.__module__}.salt", bytes)
     written = []
     for compile_after in (0, 1 << 60):
         chance = random.Random(7)

@@ -19,10 +19,11 @@ from .crc32c import crc32c, extend, masked
 Buffer = Union[bytes, bytearray, memoryview]
 S2_IDENTIFIER = b"\xff\x06\x00\x00S2sTwO"
 SNAPPY_IDENTIFIER = b"\xff\x06\x00\x00sNaPpY"
-COMPRESSED, STORED, IDENTIFIER = 0x00, 0x01, 0xFF
+COMPRESSED, STORED, PADDING, IDENTIFIER = 0x00, 0x01, 0xFE, 0xFF
 FIRST_SKIPPABLE = 0x80
 _CHECKSUM = 4
 _HEADER = 4
+_SALT = 16
 _MOST_PIECES = 1024
 # Larger stored blocks would not restore faster, but readers would need more memory.
 STORED_BLOCK = 1024 * 1024
@@ -251,6 +252,15 @@ def _split(pieces: list[memoryview], size: int) -> tuple[bytes, list[memoryview]
             rest = [piece[taken:]] if taken < len(piece) else []
             return bytes(head), rest + pieces[index + 1 :]
     return bytes(head), []
+
+
+def salt() -> bytes:
+    """Return a padding chunk of random bytes, which every S2 reader skips.
+
+    Each file with messages has one. Its checksums are visible without the key to its content, and would otherwise
+    confirm a guessed message. It never ends a file, because a server stops reading after the last entry.
+    """
+    return bytes((PADDING,)) + _SALT.to_bytes(3, "little") + os.urandom(_SALT)
 
 
 def stored_frame(data: Buffer) -> bytes:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import BinaryIO
 
-from ..codec.s2 import STORED_BLOCK, encode_stored, stored_frames
+from ..codec.s2 import STORED_BLOCK, encode_stored, salt, stored_frames
 from ..v2.reader import MAGIC, Message, write_entry
 from .reader import Moment
 
@@ -30,6 +30,8 @@ class TailWriter:
     def messages(self, messages: Iterable[Message]) -> None:
         """Write the next messages. Their sequences rise."""
         for one in messages:
+            if not self.count:
+                self._file.write(salt())
             subject = one.subject.encode("utf-8", "surrogateescape")
             entry = write_entry(subject, one.time_ns, one.sequence, one.header, one.payload or b"")
             self._pieces.append(entry)

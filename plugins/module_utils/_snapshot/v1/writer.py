@@ -14,7 +14,7 @@ from typing import Any, BinaryIO
 
 from ..._base.times import parse_ns
 from ..codec.highway import key_of
-from ..codec.s2 import S2_IDENTIFIER, Frame, stored_frames
+from ..codec.s2 import S2_IDENTIFIER, Frame, salt, stored_frames
 from ..codec.signing import HASH, Signer
 from ..reader import Consumer
 from ..rewrite.stream_meta import StreamMeta
@@ -46,7 +46,7 @@ class V1Writer:
         self._rows = array("q")
         self._size = 0
         self._signed = b""
-        self._file.write(S2_IDENTIFIER)
+        self._file.write(S2_IDENTIFIER + salt())
         created = {"Created": meta.created} if meta.created else {}
         self._members(meta_members("", self._stream, {**created, **meta.config}))
 

@@ -9,11 +9,10 @@ from __future__ import annotations
 import json
 from typing import Any, BinaryIO
 
-from ..codec.s2 import S2_IDENTIFIER, STORED_BLOCK, Frame, encode_stored, stored_frames
+from ..codec.s2 import PADDING, S2_IDENTIFIER, STORED_BLOCK, Frame, encode_stored, salt, stored_frames
 from ..reader import Consumer
 from .reader import CONSUMER_PREFIX, MAGIC, STATE_NAME, Message, write_entry
 
-_PADDING = 0xFE
 _MOST_PADDING = (1 << 24) - 1
 _FRAME_HEAD = 8
 _LEAST_PADDING = 4
@@ -42,7 +41,7 @@ class V2Writer:
         head = len(MAGIC) + _STATE_ROOM + self._for_consumers
         blocks = head // STORED_BLOCK + 1
         self._room = len(S2_IDENTIFIER) + head + blocks * _FRAME_HEAD + _LEAST_PADDING
-        self._file.write(bytes(self._room))
+        self._file.write(bytes(self._room) + salt())
         self._pieces: list[bytes] = []
         self._size = 0
 
@@ -87,7 +86,7 @@ class V2Writer:
             size = min(left, _MOST_PADDING)
             if 0 < left - size < _LEAST_PADDING:
                 size -= _LEAST_PADDING
-            self._file.write(bytes((_PADDING,)) + (size - _LEAST_PADDING).to_bytes(3, "little"))
+            self._file.write(bytes((PADDING,)) + (size - _LEAST_PADDING).to_bytes(3, "little"))
             self._file.write(bytes(size - _LEAST_PADDING))
             left -= size
         self._file.flush()
