@@ -6,13 +6,9 @@
 from __future__ import annotations
 
 import datetime
-import http.client
-import http.server
 import json
 import re
-import ssl
 import sys
-import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -25,6 +21,7 @@ from servers import Options, Server
 from servers.ansible import run_module
 from servers.object_store import ACCESS_KEY, SECRET_KEY, ObjectStore
 from servers.samples import make_streams
+from servers.store_proxy import Request, Response, StoreProxy, error
 
 Result = dict[str, Any]
 NOBODY = "http://127.0.0.1:1"
@@ -165,57 +162,38 @@ def test_from_governance_to_compliance(s3: ObjectStore, live: Server, account: P
     assert modes(s3, account, run(lock_days=days, lock_mode="compliance")) == {"COMPLIANCE"}
 
 
-class Lifecycle(http.server.BaseHTTPRequestHandler):
-    """The S3 server behind a lifecycle rule. Objects in `server.frozen` are in Glacier until they are written again.
-
-    As the S3 API Reference describes them: `StorageClass` of ListObjectsV2, and the error of GetObject.
-    """
-
-    server: Any
-
-    def handle_any(self) -> None:
-        s3, frozen, key = self.server.s3, self.server.frozen, self.path.partition("?")[0].removeprefix("/locked/")
-        there = http.client.HTTPSConnection("localhost", s3.port, context=ssl.create_default_context(cafile=s3.tls.ca))
-        there.request(self.command, self.path, self.rfile.read(int(self.headers["Content-Length"] or 0)), self.headers)
-        answer = there.getresponse()
-        status, headers, body = answer.status, dict(answer.getheaders()), answer.read()
-        there.close()
-        if self.command == "PUT":
-            frozen.discard(key)
-        elif self.command == "GET" and key in frozen:
-            status, headers, body = 403, {}, b"<Error><Code>InvalidObjectState</Code></Error>"
-        for one in frozen if "list-type" in self.path else ():
-            body = re.sub(rf"(<Key>{re.escape(one)}</Key>.*?<StorageClass>)\w+".encode(), rb"\1GLACIER", body)
-        self.send_response_only(status)
-        length = {} if self.command == "HEAD" else {"Content-Length": len(body)}
-        for name, value in without({**headers, **length}, "Transfer-Encoding").items():
-            self.send_header(name, str(value))
-        self.end_headers()
-        self.wfile.write(body)
-
-    do_GET = do_PUT = do_HEAD = do_POST = handle_any  # noqa: N815  the names of the library
-
-
 def test_objects_in_glacier(s3: ObjectStore, live: Server, account: Path, tmp_path: Path) -> None:
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Lifecycle) as front:
-        front.s3, front.frozen = s3, set()
-        threading.Thread(target=front.serve_forever, daemon=True).start()
-        store = {**without(s3.options, "ca_cert"), "endpoint": f"http://127.0.0.1:{front.server_port}"}
+    frozen: set[str] = set()
+
+    def lifecycle(request: Request) -> Response:
+        """Objects are in Glacier until they are written again.
+
+        As the S3 API Reference describes them: `StorageClass` of ListObjectsV2, and the error of GetObject.
+        """
+        key, found = request.path.partition("?")[0].removeprefix("/locked/"), request.forward()
+        if request.command == "PUT":
+            frozen.discard(key)
+        elif request.command == "GET" and key in frozen:
+            return error(403, "InvalidObjectState")
+        for one in frozen if "list-type" in request.path else ():
+            pattern = rf"(<Key>{re.escape(one)}</Key>.*?<StorageClass>)\w+".encode()
+            found = Response(found.status, [], re.sub(pattern, rb"\1GLACIER", found.body))
+        return found
+
+    with StoreProxy(s3, lifecycle) as front:
+        store = without(front.options, "ca_cert")
         fetch = {"source": f"s3://locked/{tmp_path.name}/APP", "store": store}
-        try:
-            assert copy(account, store)["current"]
-            for subject in ("", "plain.a"):
-                front.frozen |= {key for key in keys_of(s3, account) if "/data/" in key}
-                cold = run_module("jetstream_backup_fetch", {**fetch, "path": str(tmp_path / "cold")})
-                assert (cold["error"], "restore-object" in cold["msg"]) == ("store_archived", True), cold
-                if subject:
-                    rounds.publish(live, subject, b"one more")
-                    rounds.backup_account(live, account, sets=True)
-                name = copy(account, store)["newest"]
-                back = run_module("jetstream_backup_fetch", {**fetch, "path": str(tmp_path / f"back{subject}")})
-                assert tree(Path(back["set_path"])) == tree(account / name), back
-        finally:
-            front.shutdown()
+        assert copy(account, store)["current"]
+        for subject in ("", "plain.a"):
+            frozen |= {key for key in keys_of(s3, account) if "/data/" in key}
+            cold = run_module("jetstream_backup_fetch", {**fetch, "path": str(tmp_path / "cold")})
+            assert (cold["error"], "restore-object" in cold["msg"]) == ("store_archived", True), cold
+            if subject:
+                rounds.publish(live, subject, b"one more")
+                rounds.backup_account(live, account, sets=True)
+            name = copy(account, store)["newest"]
+            back = run_module("jetstream_backup_fetch", {**fetch, "path": str(tmp_path / f"back{subject}")})
+            assert tree(Path(back["set_path"])) == tree(account / name), back
 
 
 def test_an_authority_that_only_the_system_trusts(s3: ObjectStore, account: Path) -> None:
