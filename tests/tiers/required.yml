@@ -97,6 +97,11 @@ quick:
   - integration/restore/test_deferred_digest.py::test_a_live_stream_is_not_touched[merge-purge]
 
 ci:
+  - integration/backup/test_salted_digests.py::test_four_digits_cannot_be_guessed[continuous]
+  - integration/backup/test_store_contract.py::test_a_backup_whose_commit_succeeds_with_an_error
+  - integration/backup/test_store_contract.py::test_a_rejected_condition_is_sent_once
+  - integration/backup/test_store_contract.py::test_a_nats_object_keeps_its_content_after_a_lost_response
+  - integration/archive/test_renewed_credentials.py::test_no_request_fails_after_a_renewal[keys-True]
   - integration/releases/test_store_logins.py::test_a_restore_takes_the_key_that_can_read[environment]
   - integration/runbooks/test_planned_sets.py::test_a_backup_between_plan_and_confirmation[restore-]
   - integration/archive/test_into_stores.py::test_beside_a_merge_and_a_restore

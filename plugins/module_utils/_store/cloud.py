@@ -174,7 +174,7 @@ class CloudStore(Store):
             try:
                 obstore.put(client, self._key(key), content, mode=None if replace else "create", use_multipart=False)
             except (obstore.exceptions.AlreadyExistsError, obstore.exceptions.PreconditionError) as exc:
-                # The library raises the first for every HTTP 409, and the second for Azure's 412.
+                # The library raises the first for every HTTP 409, and can raise the second for Azure's 412.
                 if "409 Conflict" in str(exc) and "BlobAlreadyExists" not in str(exc):
                     raise
                 return False
