@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import dataclasses
-import functools
 import json
 import math
 import os
@@ -118,7 +117,7 @@ def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | N
     merged: dict[str, t.Any] = {}
     if params.get("context"):
         merged.update(load_context(params["context"], environ))
-        merged["reload"] = functools.partial(make_options, dict(params), environ)
+        merged["reload"] = lambda: make_options(params, environ)  # the repr of a partial would show secrets
     names = {field.name for field in dataclasses.fields(Options)}
     given = {name: value for name, value in params.items() if name in names and value is not None}
     if given.get("servers") == []:

@@ -230,11 +230,8 @@ class CloudStore(Store):
         options, end = self._options(key), min(start + _RANGE, size)
         if self._has_ranges:
             with contextlib.suppress(UnsupportedError):
-                return (
-                    self._do(key, obstore.get, self._key(key), options={**options, "range": (start, end)}),
-                    start,
-                    end,
-                )
+                found = self._do(key, obstore.get, self._key(key), options={**options, "range": (start, end)})
+                return found, start, end
             self._has_ranges = False  # rclone responds with 200, which the library rejects
         return self._do(key, obstore.get, self._key(key), options=options, kind="download"), 0, size
 
