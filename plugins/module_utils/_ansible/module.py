@@ -300,7 +300,7 @@ def effective_connection(params: t.Mapping[str, t.Any], options: Options) -> dic
         value = getattr(options, field.name)
         if field.name == "servers":
             value = ", ".join(options.safe_servers())
-        elif value == field.default:
+        elif value == field.default or callable(value):
             continue
         shown = "(hidden)" if field.name in _HIDDEN else str(value)
         found[field.name] = f"{shown} ({_origin(field.name, params)})"
