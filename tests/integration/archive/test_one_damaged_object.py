@@ -36,6 +36,14 @@ async def pause(self, _until):
         await asyncio.sleep(0.01)
 Follow._pause = pause
 """
+_COUNTED = """
+import pathlib, uuid
+import ansible_collections.natsops.jetstream.plugins.module_utils._repository.{module} as checks
+def counted(*args, check=checks.check_file, **more):
+    pathlib.Path(__file__).with_name("read-" + uuid.uuid4().hex).touch()
+    return check(*args, **more)
+checks.check_file = counted
+"""
 Result = dict[str, Any]
 
 
@@ -299,6 +307,16 @@ def test_the_playbook_finds_damage_that_only_earlier_times_need(lives, tmp_path,
         verify_identity_file=life.key.get("identity_file", ""),
     )
     assert (ran.report["outcome"], ran.names("recovery point is") or ran.names("/0/2")) == ("failed", True), ran.output
+
+
+@pytest.mark.parametrize(("kind", "module"), [("store", "remote.check"), ("directory", "checks.backup")])
+def test_a_snapshot_is_verified_once_for_all_its_sets(lives, tmp_path, kind, module):
+    life, prelude = lives(kind), tmp_path / "counted.py"
+    prelude.write_text(_COUNTED.format(module=module))
+    options = {**life.where, **life.key, "verify": "full"}
+    info = run_module("jetstream_backup_info", options, env={"NATSOPS_PRELUDE": str(prelude)})
+    snapshots = {(one["stream"], one["content"]["first_seq"], one["content"]["last_seq"]) for one in info["backups"]}
+    assert len(list(tmp_path.glob("read-*"))) == len(snapshots) < info["checked"]
 
 
 def test_a_listing_without_a_key_promises_nothing(lives):

@@ -182,13 +182,13 @@ class DirectoryReader(RepositoryReader):
         required = {one.name for one in (window_sets(sets) if window else sets)}
         for one in (rebuilt(one) for one in reversed(sets) if one.name in required or not one.unread):
             for name, member in one.streams.items():
-                # The newest set with a backup has confirmed it last.
+                # The newest set with a backup has confirmed it last, but a rebuilt one does not know when.
                 if not member.digest or member.digest in seen:
                     continue
                 backup = survey(os.path.join(one.path, name), "none")
                 backup = dataclasses.replace(backup, problems=(*backup.problems, *self._errors.get(backup.path, ())))
                 if backup.manifest and not known_damage(backup):
-                    seen.add(member.digest)
+                    seen.update([member.digest] if member.current_at else ())
                     yield backup.manifest, member
                 elif part := self._intact_part(backup):
                     yield part, dataclasses.replace(member, current_at="")

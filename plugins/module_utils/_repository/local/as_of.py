@@ -129,7 +129,7 @@ class Search:
             wanted = set()
             for name in filter(self._is_open, members):
                 if (best := self._best.get(name)) and best.intact and best.member.digest == members[name].digest:
-                    self._best[name] = best._replace(member=members[name])
+                    self._best[name] = best._replace(member=members[name]) if members[name].current_at else best
                 else:
                     wanted.add(name)
             found = manifests(one, wanted)
