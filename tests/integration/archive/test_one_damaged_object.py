@@ -319,6 +319,14 @@ def test_a_snapshot_is_verified_once_for_all_its_sets(lives, tmp_path, kind, mod
     assert len(list(tmp_path.glob("read-*"))) == len(snapshots) < info["checked"]
 
 
+def test_the_oldest_set_serves_a_restore_without_its_file(lives, judge):
+    life = lives("directory")
+    life.succeeds("backup_prune", keep_last=2, keep_recovery_window="0")
+    harm(life.objects("2*.json")[0], "cut")
+    verified, listed = check_restores(life, judge)
+    assert (verified["valid"], listed[-2:]) == (False, list(life.states)[-2:])
+
+
 def test_a_listing_without_a_key_promises_nothing(lives):
     life = lives("store")
     for key in ({}, {"identity_file": str(life.home / "absent")}):

@@ -221,7 +221,7 @@ def inspect(
     `defer_digest`: `quick` may compare the CRC-32C of the data file in place of its SHA-256. The caller must then send
     the file through `EditedData`, or call `require_digest` before it relies on the data in any other way.
     """
-    about, shared = status(path, follow=True), reads or Reads()
+    about, shared = status(path, follow=True), reads or Reads(single=True)
     place = (about.st_dev, about.st_ino) if about else None
     content, problems = read_backup_json(path)
     manifest: Manifest | None = None

@@ -26,9 +26,13 @@ T = t.TypeVar("T")
 
 
 class Reads:
-    """What a run has found in files that several backups share. So it reads each of them once. Thread-safe."""
+    """What a run has found in files that several backups share. So it reads each of them once. Thread-safe.
 
-    def __init__(self) -> None:
+    `single`: it serves one backup, so no file needs to be identified.
+    """
+
+    def __init__(self, *, single: bool = False) -> None:
+        self._single = single
         self._found: dict[t.Hashable, t.Any] = {}
         self._reading: dict[t.Hashable, threading.Lock] = {}
 
@@ -41,7 +45,7 @@ class Reads:
 
     def of_file(self, path: str, purpose: t.Hashable, read: t.Callable[[], T]) -> T:
         """The same for a local file. Sets share it through hard links."""
-        found = status(path)
+        found = None if self._single else status(path)
         if found is None or found.st_nlink < 2:
             return read()
         return self.once((found.st_dev, found.st_ino, found.st_size, found.st_mtime_ns, purpose), read)

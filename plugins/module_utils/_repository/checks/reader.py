@@ -99,7 +99,7 @@ class BackupReader:
 
     def check(self, path: str, level: str = "none", stop: Stop | None = None, moved: Moved = ignore) -> Backup:
         """As `inspect`, and record the result of a full check."""
-        backup = self._read(path, level, stop, moved, reads=self._reads)
+        backup = self._read(path, level, stop, moved, reads=None if level == "none" else self._reads)
         if self._write and level == "full" and backup.data and (warning := save_check(backup)):
             self.warnings.append(warning)
         return backup
@@ -179,6 +179,8 @@ class DirectoryReader(RepositoryReader):
 
     def history(self, *, window: bool = False) -> t.Iterator[tuple[Manifest, Member]]:
         sets, seen = listed_sets(self.repository.path), set[str]()
+        if not any(one.whole for one in sets):
+            return  # a restore needs one set file
         required = {one.name for one in (window_sets(sets) if window else sets)}
         for one in (rebuilt(one) for one in reversed(sets) if one.name in required or not one.unread):
             for name, member in one.streams.items():
@@ -241,7 +243,7 @@ class DirectoryReader(RepositoryReader):
         if self._query.data and (self._query.window or not self._query.selects):
             self.lost += (
                 Note("repository_damaged", _without_file(one), cause="set_unusable")
-                for one in window_sets(sets)
+                for one in (window_sets(sets) if self._query.window else sets)
                 if one.damaged and not one.gone
             )
         named = newest([one for one in sets if not one.unreadable])

@@ -57,9 +57,10 @@ def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
     except PathError as exc:
         missing = exc
     found = backups_at(chosen, later, before)
-    if found is None:
+    following = next((one for one in sets if one.finished_ns > in_ns(before)), chosen)
+    if found is None or following is None:
         raise t.cast("PathError", missing)
-    return found
+    return found if found.later is chosen else dataclasses.replace(found, later=following)
 
 
 def backups_at(
