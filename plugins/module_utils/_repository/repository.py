@@ -80,7 +80,7 @@ class Repository(abc.ABC):
     def skipped(self, used: str, before: str = "") -> list[BackupSet]:
         """The damaged sets that the last choice by age has passed over for the set `used`, up to the time `before`.
 
-        An object store passes over none for `latest`: opening such a set fails.
+        For `latest`, an object store passes over only a set that is gone: opening a damaged one fails.
         """
 
     def copies(self, listed: t.Container[str] | None = None) -> list[LastCopy]:  # noqa: ARG002

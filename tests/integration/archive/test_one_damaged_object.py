@@ -321,10 +321,26 @@ def test_a_snapshot_is_verified_once_for_all_its_sets(lives, tmp_path, kind, mod
 
 def test_the_oldest_set_serves_a_restore_without_its_file(lives, judge):
     life = lives("directory")
-    life.succeeds("backup_prune", keep_last=2, keep_recovery_window="0")
+    for file in life.objects("2*.json")[:-2]:
+        file.unlink()
+        shutil.rmtree(file.with_suffix(""))
     harm(life.objects("2*.json")[0], "cut")
-    verified, listed = check_restores(life, judge)
-    assert (verified["valid"], listed[-2:]) == (False, list(life.states)[-2:])
+    verified, time = life.succeeds("backup_info", verify="full"), list(life.states)[-2]
+    assert (verified["valid"], time in life.listed(verified)) == (False, True)
+    assert not life.restore(judge, before=time).get("failed")
+    assert messages(judge) == life.states[time]
+
+
+@pytest.mark.parametrize("pattern", ["journal/*/sets/**/*", "sets/*.json"])
+def test_the_loss_of_the_newest_set_is_noticed(lives, judge, pattern):
+    life = lives("store")
+    if pattern == "sets/*.json":
+        life.backup(force=True)
+    life.objects(pattern)[-1].unlink()
+    assert not life.succeeds("backup_info", verify="full")["valid"]
+    assert rounds.warned(life.restore(judge, set="latest"), "repository_damaged", cause="newer_set_unusable")
+    life.backup(mode="incremental")
+    assert life.succeeds("backup_info", verify="full")["valid"]
 
 
 def test_a_listing_without_a_key_promises_nothing(lives):

@@ -75,6 +75,7 @@ class StoreReader(RepositoryReader):
         super().__init__(repository, query)
         self._store, self._account = repository.store, repository.account
         self._all_heads, self._heads = heads, heads[-1:] if query.newest_only else heads
+        self.used = heads[-1].name
         self.opens = bool(query.data or query.set or query.before)
         #: Why sets could not be opened, by their names.
         self._trouble: dict[str, str] = {}
@@ -104,6 +105,8 @@ class StoreReader(RepositoryReader):
             parts = {self._heads[-1].name if latest else repository.source(query.set, choose).about.name: None}
         if query.window:
             parts = dict.fromkeys(sorted({*self._window(), *parts}))
+        for gone in repository.skipped(self.used) if self._reads_history else ():
+            self._unusable(gone.name, f"It was the newest set, but {gone.trouble}. Run a backup.")
         found = []
         for name, streams in parts.items():
             try:

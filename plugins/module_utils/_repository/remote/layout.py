@@ -72,7 +72,7 @@ _HEAD = s.record(
 _OWN = re.compile(
     r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes|writes|follows)-[0-9a-f]+"
     r"|evidence/sets/\d{8}T\d{6}Z\.(pin|unpinned|verified|(held|lost|passed|damage)-[0-9a-f]+)"
-    r"|notes/(writable|[\w-]+\.json)"
+    r"|newest\.json|notes/(writable|[\w-]+\.json)"
     r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json|records(/[0-9a-f]{32}){2}"
     rf"|sets/{MARKER.pattern}|merges/{merge_log.NAME.pattern}"
     rf"|journal/{ID}/sets/[0-9a-f]{{8}}/\d+/\d+|{packs.FOLDER}/{packs.NAME.pattern}"

@@ -40,7 +40,7 @@ from .records import LoadedRecords, PrivateRecords, PublicRecords
 from .results import Results
 from .safety import SafetyArea, StoredSafety, safety_prefixes
 from .sending import CopyOptions
-from .sets import Source, choose, newest_readable
+from .sets import Source, choose, lost_newest, newest_readable
 from .writer import StoreWriter
 
 # Seconds after which a continuous backup gives up an interval. The next one does its work.
@@ -72,6 +72,7 @@ class StoreRepository(Repository):
         #: The time of `open_moment`.
         self._until_ns = 0
         self._turns: Turns | None = None
+        self._continuous: JournalWriter | None = None
         self._safety: dict[tuple[str, str, str], StoredSafety] = {}
         self.address = f"{store.place}/{account}"
         self.records = PrivateRecords(
@@ -162,7 +163,9 @@ class StoreRepository(Repository):
     def _is_intact(self, one: BackupSet, stream: str) -> bool:
         return self.history.is_intact(self.source(one.name), stream)
 
-    def skipped(self, used: str, before: str = "") -> list[BackupSet]:  # noqa: ARG002
+    def skipped(self, used: str, before: str = "") -> list[BackupSet]:
+        if not before:
+            return lost_newest(self.store, self.account, used)
         # One damaged entry can make many points unusable.
         return [one for one in self._skipped if one.name > used][:1]
 
@@ -253,9 +256,15 @@ class StoreRepository(Repository):
     def writer(self, *, check: bool, given_up: t.Sequence[str] = (), continuous: bool = False) -> SetWriter:
         options, heir = dataclasses.replace(self._options or self._inherited(), check=check), Heir(self.keys, given_up)
         if continuous:
-            return JournalWriter(self._outlines, options, heir, self._turns or Turns(self.store, self.account, 0))
+            turns = self._turns or Turns(self.store, self.account, 0)
+            self._continuous = JournalWriter(self._outlines, options, heir, turns)
+            return self._continuous
         return StoreWriter(self._outlines, options, heir)
 
-    def following(self, patience: float, stop: Stop = never) -> t.ContextManager[object]:  # noqa: ARG002
+    @contextlib.contextmanager
+    def following(self, patience: float, stop: Stop = never) -> t.Iterator[None]:  # noqa: ARG002
         self._turns = Turns(self.store, self.account, patience)
-        return self.store.limit_silence(_SILENCE, f"{self.account}/sets/probe")
+        with self.store.limit_silence(_SILENCE, f"{self.account}/sets/probe"):
+            yield
+            if self._continuous:
+                self._continuous.finish()

@@ -10,15 +10,19 @@ import contextlib
 import dataclasses
 import functools
 import hashlib
+import json
 import threading
 import typing as t
+import zlib
 from concurrent.futures import ThreadPoolExecutor
 
+from ..._base import shapes as s
 from ..._base.times import format_time
 from ..._snapshot.ranges import Ranges
 from ..._store.age import can_open, decrypted
 from ..._store.place import LOST, MissingObjectError, StoreError, ignoring
 from ..._store.store import DOCUMENT, Store, Stored
+from .. import formats
 from ..errors import PathError
 from ..local.directory import MANIFEST
 from ..local.set_file import SetFile, content_of, parse
@@ -33,6 +37,7 @@ from .parallel import REQUESTS, read_each
 
 # The beginning of a set's object has the keys of its recipients in it. Some kinds have 2 KiB.
 _BEGINNING = 16 << 10
+_NEWEST = s.record({"newest": s.text, "crc32": s.count})
 
 
 def choose(store: Store, account: str, wanted: str) -> layout.StoredSet:
@@ -367,3 +372,32 @@ def newest_readable(store: Store, account: str) -> layout.StoredSet | None:
             if exc.error not in LOST or name == names[0]:
                 raise
     return None
+
+
+# ------------------------------------------------------------
+# Without its object, the newest set looks as if it had never been committed. So a run notes its name afterwards.
+
+
+def _newest_key(account: str) -> str:
+    return f"{account}/newest.json"
+
+
+def note_newest(store: Store, account: str, name: str) -> None:
+    """Note the set that a run has committed last. An outdated note does no harm, so this may fail."""
+    content = json.dumps(s.stamped({"newest": name, "crc32": zlib.crc32(name.encode())})).encode()
+    with contextlib.suppress(StoreError):
+        store.put(_newest_key(account), [content], len(content))
+
+
+def lost_newest(store: Store, account: str, used: str) -> list[BackupSet]:
+    """The newest set, if it is later than the set `used` and gone. No prune deletes it. Raises StoreError."""
+    with ignoring(*LOST, "store_denied", "store_archived"), contextlib.suppress(ValueError):
+        note = formats.read(store.read(_newest_key(account)), _NEWEST)
+        name = note["newest"]
+        is_later = note["crc32"] == zlib.crc32(name.encode()) and is_set_name(name) and name > used
+        # Another run can have added it since the caller's listing.
+        if is_later and name > max(layout.set_names(store, account), default=""):
+            return [
+                BackupSet(name, f"{store.place}/{account}/{name}", trouble="its object or journal entry is missing")
+            ]
+    return []

@@ -34,6 +34,7 @@ from .ownership import other_repository, readable_set, require_other_account, re
 from .repository import StoreRepository
 from .results import distrust_damaged
 from .sending import CopyOptions, described, lock_set, never_locked, publish, store_data
+from .sets import note_newest
 
 # An archive that follows the account removes only new sets. Each set that is held is an open file.
 _HELD = 100
@@ -173,6 +174,8 @@ class SetUpload(Upload):
             self._copy_chosen()
         sent = [one.name for one in self.copied if not one.failure]
         self.there = sorted({*self.there, *sent})
+        if sent and not self._check:
+            note_newest(store, account, self.there[-1])
         own = [one for one in self._whole if one.name in self.there]
         # Until this host has a set of its own there, the next run must take the place over again.
         if not self._check and (self._whole or not self._inherits):

@@ -47,7 +47,7 @@ from .previous import StoredBackups
 from .records import rekey_records
 from .results import recorded_damage
 from .sending import CopyOptions, lock, lock_packs, never_locked, publish, send, store_data
-from .sets import Source
+from .sets import Source, note_newest
 
 
 class StoreWriter(SetWriter):
@@ -346,6 +346,7 @@ class StoreWriter(SetWriter):
                     error="store_other_repository",
                 )
             self._lock([about.key(account)])
+        note_newest(store, account, name)
         self._wrote(about, index)
         if {one.verified for one in self.previous.manifests.values()} == {"full"}:
             Labels(store, account).write(f"{name}.{VERIFIED}")
