@@ -343,6 +343,15 @@ def test_the_loss_of_the_newest_set_is_noticed(lives, judge, pattern):
     assert life.succeeds("backup_info", verify="full")["valid"]
 
 
+def test_a_chain_without_its_manifest_does_not_pass_for_its_snapshot(lives, judge):
+    life = lives("directory")
+    life.objects("2*/BUSY/base.json")[-1].with_name("manifest.json").unlink()
+    name = life.objects("2*/BUSY/base.json")[-1].parts[-3]
+    assert not life.succeeds("backup_info")["valid"]
+    assert life.restore(judge, set=name)["error"] == "backup_invalid"
+    assert "BUSY" not in messages(judge)
+
+
 def test_a_listing_without_a_key_promises_nothing(lives):
     life = lives("store")
     for key in ({}, {"identity_file": str(life.home / "absent")}):

@@ -25,7 +25,7 @@ from ..._snapshot.data import Data, Moved, ignore
 from ..._snapshot.errors import FormatError
 from ..._snapshot.report import ERROR, PROBLEMS, WARNING, Problem, SnapshotReport
 from ..errors import InvalidBackupError
-from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST, TAILS
+from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST, TAILS, has_increments
 from ..manifest import ConsumerRecord, FileDigest, Manifest, SourceRecord, fenced_sources, load_manifest, tails_of
 from . import suspect
 from .files import (
@@ -227,6 +227,9 @@ def inspect(
     manifest: Manifest | None = None
     try:
         manifest = load_manifest(path, address=address)
+        if manifest is None and has_increments(path):
+            # Its snapshot alone would pass for a backup of the nats CLI.
+            problems.append(Problem("manifest_invalid", MANIFEST, "the manifest of this backup chain is missing"))
     except InvalidBackupError as exc:
         problems.append(Problem(exc.error, MANIFEST, exc.message))
     data, missing = find_data(path, address)
@@ -437,12 +440,12 @@ def _in_older_set(backup: Backup, found: Increments) -> tuple[int, int]:
     (account, own), reads = os.path.split(above), Reads()
     names = sorted(filter(_SET.fullmatch, os.listdir(account)), reverse=True) if _SET.fullmatch(own) else ()
     for path in (os.path.join(account, name, stream) for name in names if name < own):
-        with contextlib.suppress(OSError):
-            older = inspect(path, "none")
-            if not (older.valid and older.manifest):
-                continue
-            if not older.manifest.chain or older.manifest.recovery_ns <= found.time_ns:
-                break
+        older = survey(path, "none")
+        if not (older.valid and older.manifest):
+            continue
+        if not older.manifest.chain or older.manifest.recovery_ns <= found.time_ns:
+            break
+        with contextlib.suppress(UnreadableError):  # then a restore cannot use it either
             if not (theirs := intact_increments(older.manifest, local_tails(path, reads))).problem:
                 return theirs.moments, theirs.time_ns
     return 0, 0
