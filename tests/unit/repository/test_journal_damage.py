@@ -79,6 +79,15 @@ def test_a_point_after_a_lost_entry_is_exact_or_refused(history, old):
     assert opened >= {(1, 2), (0, 8), (8, 11), (9, 10), *(() if old else [(1, 6)])}
 
 
+def test_a_deleted_journal_costs_a_run_one_request(history):
+    history.interval(history.writer(), "A")
+    folder = first_journal(history).folder.rpartition("/")[0]
+    history.interval(history.writer(continuous=False), "A")
+    history.prune()
+    history.interval(writer := history.writer(continuous=False), "A")
+    assert writer.store.log.count(("list", folder, 0)) == 1
+
+
 def test_a_lost_fence_is_no_damage(history):
     names = [history.interval(history.writer(), "A") for _run in range(2)]
     del history.objects[first_journal(history).key(1)]

@@ -21,6 +21,7 @@ import json
 import re
 import sys
 import typing as t
+import weakref
 
 from ..._base import shapes as s
 from ..._base.paths import SALVAGED
@@ -393,6 +394,9 @@ def _set_of(body: Json, name: str, where: str) -> StoredSet:
 class Catalog:
     """One listing of the sets of an account. Raises StoreError."""
 
+    #: The markers of deleted journals. They stay while chains need their packs, so a run looks behind each only once.
+    _deleted: t.ClassVar[weakref.WeakKeyDictionary[Store, set[str]]] = weakref.WeakKeyDictionary()
+
     def __init__(self, store: Store, account: str) -> None:
         self._store, self._account = store, account
         listed = {one.key.rpartition("/")[2].removesuffix(".json"): one for one in store.list(f"{account}/sets")}
@@ -422,7 +426,10 @@ class Catalog:
                 return None  # a set took the name of a journal that was never published
         closed = bool(head and head.last) or first < max(self.objects, default="")
         own = sorted((one for one in self.markers if one.startswith(first)), key=lambda one: self.markers[one].modified)
-        found = next(filter(None, (Journal.derive(store, account, one, closed=closed) for one in reversed(own))), None)
+        deleted = self._deleted.setdefault(store, set())
+        derived = (Journal.derive(store, account, one, closed=closed) for one in reversed(own) if one not in deleted)
+        if (found := next(filter(None, derived), None)) is None and closed:
+            deleted.update(own)
         if head and found and found.folder == head.folder and found.known < head.known <= found.known + 2:
             return head  # It is right, and its entry is lost. A fence can precede that.
         return found or head
