@@ -114,7 +114,7 @@ twin: venv ## play random applications on twins, one of which is lost and restor
 lifetime: venv ## simulate 100 days of scheduled jobs with faults (LIFETIME_ARGS: --seeds, --help)
 	@$(RUN) -m lifetime $(LIFETIME_ARGS)
 
-chaos: venv ## inject every fault into every operation (CHAOS=operations, places, answers or soak; CHAOS_ARGS=--help)
+chaos: venv ## inject every fault into every operation (CHAOS=operations, answers or soak; CHAOS_ARGS=--help)
 	@$(RUN) -m chaos.$(or $(CHAOS),matrix) $(CHAOS_ARGS)
 
 histories: venv ## back up streams with random histories (HISTORIES_ARGS: --count, --first, --version, --cluster, --shrink)

@@ -50,11 +50,12 @@ def parts(seed: str) -> dict[str, list[steps.Step]]:
         **{name: [name] for name in ("lint", "sanity", "build", "docs", "molecule", "demo", "coverage", "mutants")},
         **{name: [f"test-{name}"] for name in ("cores", "network", "kubernetes")},
         "twin": ["twin", f"TWIN_ARGS=--first {seed}"],
+        "lifetime": ["lifetime", f"LIFETIME_ARGS=--first {seed} --seeds 20"],
         "fuzz": ["fuzz", f"FUZZ_ARGS=--seed {seed}"],
         "histories": ["histories", f"HISTORIES_ARGS=--first {seed}"],
         "chaos-soak": ["chaos", "CHAOS=soak"],
     }
-    for game in ("matrix", "operations", "places", "answers"):
+    for game in ("matrix", "operations", "answers"):
         targets[f"chaos-{game}"] = ["chaos", f"CHAOS={game}", f"CHAOS_ARGS=--seed {seed}"]
     return found | {name: [steps.Step(name, ["make", *words])] for name, words in targets.items()}
 

@@ -5,11 +5,11 @@
 
 import pytest
 
-from chaos.places import messages
 from integration import rounds
 from integration.backup.test_without_disk import Nights
 from integration.faults import MIB, fill
 from servers.ansible import run_module
+from servers.oracle import messages
 from servers.places import AzureBucket
 
 

@@ -15,11 +15,11 @@ from typing import Any
 import pyrage
 import pytest
 
-from chaos.places import messages
 from integration import rounds
 from servers import Options, Server, oracle
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
+from servers.oracle import messages
 from servers.places import NatsBucket
 
 Result = dict[str, Any]

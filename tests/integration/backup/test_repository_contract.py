@@ -14,12 +14,12 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.repository import open_repository
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 
-from chaos.places import messages
 from integration import rounds
 from integration.archive.kit import Following
 from servers import oracle
 from servers.ansible import run_module
 from servers.object_store import ObjectStore
+from servers.oracle import messages
 
 
 class Subject:

@@ -16,12 +16,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chec
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
-from chaos.places import messages
 from integration import rounds
 from integration.backup.test_repository_contract import plans, s3, subject  # noqa: F401  fixtures  # pylint: disable=unused-import
 from integration.runbook import Runbooks
 from servers.ansible import run_module
 from servers.binaries import nats_server
+from servers.oracle import messages
 
 # ruff: noqa: F811 - the imported fixture
 

@@ -15,7 +15,6 @@ import subprocess
 import pyrage
 import pytest
 
-from chaos.places import messages
 from guides.blocks import block
 from integration import rounds
 from integration.archive.kit import Following
@@ -24,6 +23,7 @@ from servers.ansible import CHECKOUT, run_module
 from servers.binaries import age, nats_cli
 from servers.config import PASSWORD
 from servers.object_store import ObjectStore
+from servers.oracle import messages
 from servers.places import NatsBucket
 
 SECRET = b"4Zq8-payload-Xw31"

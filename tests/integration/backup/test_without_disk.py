@@ -17,8 +17,6 @@ from typing import Any
 import pyrage
 import pytest
 
-from chaos.places import messages, play
-from chaos.store_faults import PLANTED
 from integration import rounds
 from integration.cluster import kit
 from integration.faults import MIB, fill, small_disk, start_and_stall
@@ -27,6 +25,7 @@ from servers.ansible import ModuleProcess, run_module
 from servers.fixtures import MakeServer
 from servers.gate import Wires
 from servers.object_store import ObjectStore
+from servers.oracle import messages
 from servers.places import Directory, NatsBucket
 from servers.proxy import Proxy
 
@@ -402,21 +401,3 @@ def test_a_moment_between_increments(server: Server, other: Server, place: Direc
     assert nights.restored(other, before=moment) == {"A": messages(server)["A"][:5], "QUIET": []}
     assert list(nights.restored(other, streams=["Q*"])) == ["QUIET"]
     assert nights.restore(other, streams=["A", "NONE"])["error"] == "stream_not_found"
-
-
-@pytest.mark.timeout(600)
-def test_a_sample_of_the_random_operator() -> None:
-    faults, counts = play([2, 3], 15, lambda *_words, **_more: None)
-    assert faults == []
-    assert counts["restores"] >= 10
-    assert counts["increments"]
-    assert any(name.endswith(" killed") for name in counts)
-
-
-@pytest.mark.slow
-@pytest.mark.timeout(1800)
-@pytest.mark.parametrize("bug", PLANTED)
-def test_the_random_operator_finds_a_planted_bug(bug):
-    (fault,), _counts = play(range(2, 42, 2), 30, lambda *_words, **_more: None, plant=bug)
-    symptom = "has other messages" if bug == "garbles_increments" else "cannot be restored"
-    assert symptom in fault.partition("\n")[0]

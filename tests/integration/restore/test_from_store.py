@@ -21,7 +21,6 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import format_ns
 
 from chaos.driver import drive, kill_at, trace
-from chaos.places import messages
 from integration import rounds
 from integration.archive.test_into_stores import Jobs as Archive
 from integration.archive.test_into_stores import ended
@@ -32,6 +31,7 @@ from integration.users import give_to_user, home_of_user, run_as_user
 from servers import oracle
 from servers.ansible import run_module
 from servers.object_store import ObjectStore
+from servers.oracle import messages
 
 NAME = "ORDERS"
 
