@@ -148,9 +148,8 @@ class History:
                 # Once a deleted stream's backups have expired, no warning can name it.
                 expired = name not in ranges and name not in self.points[-1].account
                 warned |= any(
-                    warns(result, code, one)
-                    for code in ("older_backup", "stream_skipped")
-                    for one in (ranges if expired else [name])
+                    one["code"] in ("older_backup", "stream_skipped") and (expired or one["stream"] == name)
+                    for one in result["warning_details"]
                 )
             text = f"{name} {difference(restore.account.get(name), wanted.get(name))} after {restore}"
             if not (exact or warned):
