@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import random
 import time
 from collections.abc import Callable
@@ -19,12 +20,13 @@ ORDERS, BUCKET = "ORDERS", "KV_config"
 _KEYS, _MESSAGES, _PAYLOAD = 8, 24, 500
 # The collection stores some times in milliseconds, so events keep this many seconds apart.
 _APART = 0.002
+_TIMEOUT = 60
 
 
 class Client:
     def __init__(self, server: Server) -> None:
         self.server, self._runner = server, asyncio.Runner()
-        self._reader = oracle.connection_reader(server, self._runner.run(oracle.connect(server)), timeout=60)
+        self._reader = oracle.connection_reader(server, self._runner.run(oracle.connect(server)), _TIMEOUT)
 
     def close(self) -> None:
         self._runner.run(self._reader.client.close())
@@ -55,6 +57,7 @@ class Application(Client):
         super().__init__(server)
         self.truth, self.quiet = Truth(), "AUDIT"
         self.account: Account = {}
+        self._messages: dict[tuple[str, int], oracle.Message] = {}
         self._chance, self._log = chance, log
         self._create(ORDERS, max_msgs=_MESSAGES)
         self._create(BUCKET, subjects=["$KV.config.>"], max_msgs_per_subject=1, allow_rollup_hdrs=True, discard="new")
@@ -98,7 +101,12 @@ class Application(Client):
 
     def _publish(self, name: str, count: int) -> None:
         for _message in range(count):
-            self._runner.run(oracle.store(self._reader.client, self._subject(name), self._chance.randbytes(_PAYLOAD)))
+            request = self._reader.client.request(self._subject(name), self._chance.randbytes(_PAYLOAD), _TIMEOUT)
+            seq = json.loads(self._runner.run(request).data)["seq"]
+            message = self._runner.run(self._reader.message(name, seq))
+            assert message
+            self._messages[name, seq] = message
+            self.truth.published.add(message)
         self._record(name, f"publish {count}")
 
     def _purge(self) -> None:
@@ -121,10 +129,8 @@ class Application(Client):
     def _record(self, name: str, change: str) -> None:
         info = self._runner.run(self._reader.info(name))
         state = info["state"]
-        known = {one.seq: one for one in self.account[name].messages} if name in self.account else {}
         held = set(range(state["first_seq"] or 1, state["last_seq"] + 1)).difference(state.get("deleted") or ())
-        read = (known.get(seq) or self._runner.run(self._reader.message(name, seq)) for seq in held)
-        messages = frozenset(filter(None, read))
+        messages = frozenset(self._messages[name, seq] for seq in held)
         assert len(messages) == state["messages"]
         self.account = {**self.account, name: Stream(_config(info), messages, info["created"])}
         self.truth.record(self.now(), self.account)

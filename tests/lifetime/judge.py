@@ -81,9 +81,8 @@ def _nearest(points: Iterable[Point], time: int = 0) -> Iterator[Point]:
             return
 
 
-def _interpolated(earlier: Stream, later: Stream | None, time: int) -> set[Message]:
+def _interpolated(earlier: Stream, added: Iterable[Message], time: int) -> set[Message]:
     """The messages that docs/restore.md promises for a time between two recovery points."""
-    added = later.messages if later and later.created == earlier.created else frozenset()
     kept, revisions = list[Message](), collections.Counter[str]()
     for one in sorted(earlier.messages | {one for one in added if one.time_ns <= time}, key=lambda one: -one.seq):
         revisions[one.subject] += 1
@@ -120,7 +119,11 @@ class History:
             self._before(time), _nearest((one for one in self.points if one.ended > time), time)
         ):
             if (earlier := before.account.get(name)) and found.config == earlier.config:
-                promised = _interpolated(earlier, after.account.get(name), time)
+                later = after.account.get(name)
+                added = later.messages if later and later.created == earlier.created else frozenset()
+                # A continuous backup can also have read messages that were deleted before its next interval.
+                caught = {one for one in found.messages & self.truth.published if one.time_ns > before.ended}
+                promised = _interpolated(earlier, added | caught, time)
                 if wanted.messages & promised <= found.messages <= wanted.messages | promised:
                     return True
         return False
@@ -160,15 +163,6 @@ class History:
                 yield Finding("unlisted_time_silent", text)
         yield from self._check_recovery_points(restore)
 
-    def _last_backup(self, name: str, time: int) -> int:
-        """When the stream's last backup before that time began. A run that finds it unchanged adds none."""
-        earlier = [one for one in self.points if one.ended <= time]
-        while earlier and not earlier[-1].certain:
-            earlier.pop()
-        while earlier[1:] and earlier[-2].account.get(name) == earlier[-1].account.get(name):
-            earlier.pop()
-        return earlier[-1].began if earlier else 0
-
     def _check_recovery_points(self, restore: Restore) -> Iterator[Finding]:
         result = restore.result
         reached = {
@@ -179,7 +173,10 @@ class History:
         elif parse_time(result["recovery_point"]) != min(reached.values()):
             yield Finding("wrong_recovery_point", f"{result['recovery_point']} is not the streams' oldest in {restore}")
         for name, time in reached.items():
-            last = self._last_backup(name, restore.time)
+            last = max(
+                (one.began for one in self.points if one.certain and one.ended <= restore.time and name in one.account),
+                default=0,
+            )
             earliest = 0 if warns(result, "older_backup", name) else last
             # Between two points, a restore may name the earlier one, and add what it knows of the time since.
             between = last <= time and warns(result, "moment_between", name) and self.shows(restore, name, restore.time)

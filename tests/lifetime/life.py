@@ -57,7 +57,7 @@ class Life:
         self._target = stack.enter_context(contextlib.closing(Client(target)))
         self._host = Host(home, report, chance, plant)
         local, store = LAYOUTS[layout]
-        self._disk = home / "backups"
+        self._disk, self._disk_lost_on = home / "backups", 0
         #: The repository, and its off-site copy if it has one.
         self._auditors = [self._auditor(Directory(self._disk))] if local else []
         if store:
@@ -103,6 +103,7 @@ class Life:
             one.audit(6)
         for name, samples in report.costs.items():
             delay = self._auditors[-1].storage.noncurrent_days if "versioned" in name else 0
+            delay += self._disk_lost_on if name.startswith("directory") or name.endswith("file operations") else 0
             report.log(f"{name}: {samples}")
             report.add(judge.check_growth(name, samples, SETTLED + delay))
 
@@ -343,7 +344,7 @@ class Life:
             subprocess.run(["cp", "-a", old, self._disk], check=True)
         else:
             local, copy = self._auditors = [self._auditor(Directory(self._disk)), self._auditors[1]]
-            self._uncopied, self._continuous = [], False
+            self._uncopied, self._continuous, self._disk_lost_on = [], False, self._report.day
             if chance.random() < 0.5:
                 access = self._host.access(copy.storage)
                 fetch = {**access, "source": access["path"], **self._host.access(local.storage)}

@@ -43,10 +43,11 @@ class Point:
 
 
 class Truth:
-    """The state of the account after each change."""
+    """The state of the account after each change, and every message that it ever had."""
 
     def __init__(self) -> None:
         self.times: list[int] = []
+        self.published: set[Message] = set()
         self._states: list[Account] = [{}]
 
     def record(self, time: int, account: Account) -> None:

@@ -33,6 +33,7 @@ def history():
     truth = Truth()
     for at, held in {5: [5], 20: [5, 20], 35: [5, 20, 35], 40: [], 45: [45]}.items():
         truth.record(at, account(*held))
+        truth.published |= account(*held)["S"].messages
     return History(truth, [Point(at, at + 2, truth.at(at), host_time=at / 2 * DAY) for at in (10, 30, 50)])
 
 
@@ -58,6 +59,7 @@ def kinds(findings):
         (restore(36, [5, 20], "moment_between"), LISTED),
         (restore(46, [5, 20, 45], "moment_between"), LISTED),
         (restore(32, [5], "older_backup", reached=11), {}),
+        (restore(46, [5, 20, 35, 45], "moment_between"), LISTED),
         (FAILED, {}),
     ],
 )
