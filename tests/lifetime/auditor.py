@@ -155,6 +155,7 @@ class Auditor:
         history, storage, report = self.history, self.storage, self._host.report
         key, written = self._draw_object(chance)
         how, content = chance.choice(["lose", "lose", "truncate", "flip"]), storage.read(key)
+        how = how if content else "lose"
         at, undo = int(chance.random() * len(content)), chance.random() < 0.5
         ranges, ends = self._ranges(), [one.ended for one in history.points]
         near = min(bisect.bisect(ends, written), len(ends) - 1)
@@ -166,9 +167,7 @@ class Auditor:
         if how == "lose":
             storage.delete(key)
         else:
-            storage.write(
-                key, content[:at] + (bytes([content[at] ^ 1]) + content[at + 1 :] if how == "flip" and content else b"")
-            )
+            storage.write(key, content[:at] + (bytes([content[at] ^ 1]) + content[at + 1 :] if how == "flip" else b""))
         self.damaged, self.unverified, self._intact_since = True, how, _NEVER
         self.protected.clear()
         self.window_start = max(self.window_start, history.window_start(keep, self._host.clock.host_time()))

@@ -74,6 +74,8 @@ class Life:
         self._clock_error = self._hours = 0
         #: When the running backup began, and whether the last point belongs to a continuous history.
         self._began, self._continuous = 0, False
+        #: Without a rekey, a diskless host needs full backups for new keys, which leave a gap (docs/backup.md).
+        self._new_recipients = False
         self._uncopied: list[Point] = []
         #: The day on which the operator accepts the loss of each stream.
         self._lost: dict[str, int] = {}
@@ -253,9 +255,10 @@ class Life:
             {name: one for name, one in application.account.items() if not (continuous and name in self._carried)},
             clock.host_time(),
             certain,
-            self._continuous,
+            self._continuous and not self._new_recipients,
             bool(clock.offset),
         )
+        self._new_recipients &= not certain
         self._continuous |= continuous and certain
         self._auditors[0].history.points.append(point)
         self._uncopied.append(point)
@@ -316,6 +319,7 @@ class Life:
             return
         self._note("new key")
         host.add_key()
+        self._new_recipients = store is self._auditors[0]
         # A rekey leaves an old version of every object. These must have expired when growth is measured.
         if chance.random() < 0.3 or (store.storage.noncurrent_days and self._report.day >= SETTLED):
             return
@@ -327,6 +331,7 @@ class Life:
             return
         if not result.get("failed"):
             del host.keys[:-1]
+            self._new_recipients = False
             if store.newest_is_intact:
                 store.check_newest()
         elif not store.damaged:

@@ -14,6 +14,8 @@ from tools.steps import Step, tool
 
 #: Built beforehand, because a compiler beside a cluster starves its elections.
 CI_SERVERS = ("2.12.15", "2.14.10", LINES[-1])
+#: A diskless host on S3, a directory and an off-site copy, until the recovery window has begun to move.
+LIFETIME = ("--seed", "3", "15", "22", "--days", "10")
 
 
 def main() -> int:
@@ -26,6 +28,7 @@ def main() -> int:
     # The static checks are over before the first cluster starts.
     newest = checkout.environment(NATSOPS_TEST_VERSION=LINES[-1])
     outcomes.append(steps.run(Step("tests", tests.command("--tier=ci", "--durations=10"), environment=newest)))
+    outcomes.append(steps.run(Step("lifetime", [sys.executable, "-m", "lifetime", *LIFETIME], environment=newest)))
     outcomes += steps.run_side_by_side(
         [tool("molecule", "tools.molecule", "default")],
         [
