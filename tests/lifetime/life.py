@@ -92,12 +92,13 @@ class Life:
     def _auditor(self, storage: Directory | Bucket) -> Auditor:
         return Auditor(storage, self._host, self._target, self._application.truth, self._chance("audit"))
 
-    def live(self, days: int) -> None:
+    def live(self, days: int, stress: int) -> None:
+        """`stress` multiplies the rates of faults and events."""
         report = self._report
         for report.day in range(1, days + 1):
             for number in range(SYNCHRONIZED_ROUNDS if self._synchronized else 1):
-                self._scheduled_jobs(self._chance(f"jobs {report.day} {number}"))
-                self._events(self._chance(f"events {report.day} {number}"))
+                self._scheduled_jobs(self._chance(f"jobs {report.day} {number}"), stress)
+                self._events(self._chance(f"events {report.day} {number}"), stress)
             for one in self._auditors if report.day % 5 == 0 else ():
                 for name, value in one.storage.usage(self._host.clock).items():
                     report.measure(f"{one.name}: {name}", value)
@@ -122,9 +123,9 @@ class Life:
 
     # The jobs
 
-    def _scheduled_jobs(self, chance: random.Random) -> None:
+    def _scheduled_jobs(self, chance: random.Random, stress: int) -> None:
         """A continuous backup, the nightly backup before, during or after it, and the weekly jobs."""
-        if chance.random() < 0.3:
+        if chance.random() < 0.3 * stress:
             module = chance.choice([ARCHIVE, ARCHIVE, BACKUP, PRUNE, COPY if self._auditors[1:] else BACKUP])
             self._host.planned = PlannedFault(module, chance.choice(_FAULTS), chance.random())
         hours = collections.deque(sorted([2, *chance.choice([(0, 1, 1), (0, 1, 14), (1, 9, 20), (8, 14, 20)])]))
@@ -276,7 +277,7 @@ class Life:
 
     # The events
 
-    def _events(self, chance: random.Random) -> None:
+    def _events(self, chance: random.Random, stress: int) -> None:
         rates = {
             self._skew: 0.1,
             self._lose_stream: 0.03,
@@ -287,7 +288,7 @@ class Life:
         }
         for event, rate in rates.items():
             own = random.Random(chance.random())
-            if own.random() < rate and all(one.has_backup for one in self._auditors):
+            if own.random() < rate * stress and all(one.has_backup for one in self._auditors):
                 event(own)
 
     def _note(self, event: str, detail: object = "") -> None:

@@ -35,7 +35,7 @@ def play(options: argparse.Namespace, seed: int) -> Report:
     with contextlib.ExitStack() as stack:
         home = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="natsops-lifetime-")))
         try:
-            Life(seed, layout, options.plant, home, report, stack).live(options.days)
+            Life(seed, layout, options.plant, home, report, stack).live(options.days, options.stress or 1)
         except Exception:  # the findings so far, and the other seeds, still count
             report.log(traceback.format_exc())
             report.add([Finding("aborted", traceback.format_exc(limit=-1))])
@@ -57,6 +57,7 @@ def parse() -> argparse.Namespace:
     add("--seed", type=int, nargs="+", help="play only these seeds")
     add("--days", type=int, default=100, help="simulated days of each life (100)")
     add("--layout", choices=LAYOUTS, help="by default the seed chooses")
+    add("--stress", type=int, help="multiply the rates of faults and events")
     add("--jobs", type=int, default=3, help="lives at once (3)")
     add("--collection", type=Path, help="another checkout, whose modules and roles are judged")
     add("--plant", choices=PLANTED, default="", help="a bug that must be found")
@@ -79,7 +80,9 @@ def main() -> int:
     options = parse()
     seeds = options.seed or range(options.first, options.first + options.seeds)
     same = "".join(
-        f" --{name} {value}" for name in ("days", "layout", "collection", "plant") if (value := vars(options)[name])
+        f" --{name} {value}"
+        for name in ("days", "stress", "layout", "collection", "plant")
+        if (value := vars(options)[name])
     )
     # With so little data, more threads and garbage collections only cost the servers time.
     os.environ.update(GOMAXPROCS="1", GOGC="400", TOKIO_WORKER_THREADS="1", MINIO_SCANNER_SPEED="slowest")
