@@ -30,7 +30,7 @@ class Auditor:
         self.name = "store" if "://" in storage.address else "directory"
         self._host, self._target, self._chance = host, target, chance
         #: Retention may have deleted what is older than the first, and damage what is older than the second.
-        self.window_start = self._intact_since = 0
+        self.window_start = self.intact_since = 0
         #: Whether an object was ever damaged, and how, if no verification has recorded that yet.
         self.damaged, self.unverified = False, ""
         #: The last recovery point of each lost stream, until the operator accepts the loss.
@@ -44,7 +44,7 @@ class Auditor:
 
     @property
     def newest_is_intact(self) -> bool:
-        return any(one.certain and one.began >= self._intact_since for one in self.history.points)
+        return any(one.certain and one.began >= self.intact_since for one in self.history.points)
 
     def _report(self, findings: Iterable[Finding], time: int = _NEVER) -> None:
         """Name the circumstances, so that one defect does not hide another with the same symptom."""
@@ -100,7 +100,7 @@ class Auditor:
     def audit(self, restores: int) -> None:
         """Check the list of restorable times, and restore some times."""
         ranges = self._ranges()
-        for time, finding in self.history.check_window(ranges, max(self.window_start, self._intact_since)):
+        for time, finding in self.history.check_window(ranges, max(self.window_start, self.intact_since)):
             self._report([finding], time)
         self._probe([self._draw_time(ranges) for _restore in range(restores)], ranges)
 
@@ -122,7 +122,7 @@ class Auditor:
         """Run a scheduled prune. Compare a restore before and after it if `compare`, and often after damage."""
         self.prune_arguments = arguments
         self.window_start = max(self.window_start, self.history.window_start(keep, self._host.clock.host_time()))
-        times = [one.ended for one in self.history.points if self.window_start <= one.began < self._intact_since]
+        times = [one.ended for one in self.history.points if self.window_start <= one.began < self.intact_since]
         times = times if self.unverified or self._chance.random() < 0.4 else []
         times += [one.ended for one in self.history.points[-4:] if compare and self.window_start <= one.began]
         before = [self._restore(self._chance.choice(times))] if times else []
@@ -138,7 +138,7 @@ class Auditor:
     def verify(self, now: int) -> None:
         """Record a full verification. From here on, the list must be right, and new history complete."""
         self._info(verify="full")
-        self.unverified, self._intact_since = "", now
+        self.unverified, self.intact_since = "", now
 
     def _draw_object(self, chance: random.Random) -> tuple[str, int]:
         """An object, and when it was written. Each kind is equally likely, and recent objects are preferred."""
@@ -168,7 +168,7 @@ class Auditor:
             storage.delete(key)
         else:
             storage.write(key, content[:at] + (bytes([content[at] ^ 1]) + content[at + 1 :] if how == "flip" else b""))
-        self.damaged, self.unverified, self._intact_since = True, how, _NEVER
+        self.damaged, self.unverified, self.intact_since = True, how, _NEVER
         self.protected.clear()
         self.window_start = max(self.window_start, history.window_start(keep, self._host.clock.host_time()))
         damaged = self._probe(times, self._ranges())

@@ -73,11 +73,11 @@ def difference(found: Stream | None, wanted: Stream | None) -> str:
     return ", ".join(f"{text} {items}" for text, items in parts.items() if items) or "is exact"
 
 
-def _nearest(points: Iterable[Point], time: int = 0) -> Iterator[Point]:
+def _nearest(points: Iterable[Point], name: str, time: int = 0) -> Iterator[Point]:
     """The points that can be the first one in the repository. One that ran at `time` can be on either side of it."""
     for point in points:
         yield point
-        if point.certain and not point.began < time < point.ended:
+        if point.is_certain(name) and not point.began < time < point.ended:
             return
 
 
@@ -101,8 +101,8 @@ class History:
     truth: Truth
     points: list[Point] = dataclasses.field(default_factory=list)
 
-    def _before(self, time: int) -> list[Point]:
-        return list(_nearest((one for one in reversed(self.points) if one.began < time), time))
+    def _before(self, name: str, time: int) -> list[Point]:
+        return list(_nearest((one for one in reversed(self.points) if one.began < time), name, time))
 
     def shows(self, restore: Restore, name: str, time: int) -> bool:
         """Whether a restored stream is what the live one was at that time.
@@ -116,7 +116,7 @@ class History:
         if not (found and wanted and warns(restore.result, "moment_between", name)):
             return False
         for before, after in itertools.product(
-            self._before(time), _nearest((one for one in self.points if one.ended > time), time)
+            self._before(name, time), _nearest((one for one in self.points if one.ended > time), name, time)
         ):
             if (earlier := before.account.get(name)) and found.config == earlier.config:
                 later = after.account.get(name)
@@ -144,7 +144,9 @@ class History:
                 yield Finding("listed_time_fails", f"{sorted(listed)} are listed, but {restore} failed")
             return
         # No restore can know of a stream that no backup had seen by then.
-        known = {name for one in self._before(time) if one.certain for name in one.account if name in wanted}
+        known = {
+            name for name in wanted for one in self._before(name, time) if one.is_certain(name) and name in one.account
+        }
         for name in sorted(listed | (restore.selected or known) | restore.account.keys()):
             exact, warned = self.shows(restore, name, time), warns(result, "older_backup", name)
             if name not in restore.account:
@@ -174,7 +176,11 @@ class History:
             yield Finding("wrong_recovery_point", f"{result['recovery_point']} is not the streams' oldest in {restore}")
         for name, time in reached.items():
             last = max(
-                (one.began for one in self.points if one.certain and one.ended <= restore.time and name in one.account),
+                (
+                    one.began
+                    for one in self.points
+                    if one.is_certain(name) and one.ended <= restore.time and name in one.account
+                ),
                 default=0,
             )
             earliest = 0 if warns(result, "older_backup", name) else last
@@ -189,8 +195,8 @@ class History:
         if restore.result.get("failed"):
             yield Finding("newest_set_fails", str(restore))
             return
-        candidates = list(_nearest(reversed(self.points)))
-        for name, wanted in candidates[-1].account.items():
+        for name, wanted in [one for one in self.points if one.certain][-1].account.items():
+            candidates = _nearest(reversed(self.points), name)
             if all(restore.account.get(name) != one.account.get(name) for one in candidates):
                 yield Finding(
                     "newest_set_differs", f"{name} {difference(restore.account.get(name), wanted)} after {restore}"
@@ -202,7 +208,12 @@ class History:
         for before, after in itertools.pairwise(points):
             for name, stream in before.account.items():
                 same = name in after.account and after.account[name].created == stream.created
-                if same and after.continues and not covers(ranges, name, before.ended, after.began):
+                if (
+                    same
+                    and after.continues
+                    and before.is_certain(name)
+                    and not covers(ranges, name, before.ended, after.began)
+                ):
                     yield (
                         before.ended,
                         Finding(

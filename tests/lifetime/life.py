@@ -156,6 +156,8 @@ class Life:
         for one in self._auditors:
             if one.unverified:
                 one.verify(self._application.now())
+                # Damage can have reached a set before it was copied.
+                self._auditors[-1].intact_since = max(self._auditors[-1].intact_since, one.intact_since)
         # Each audit checks the list of the whole window.
         auditor = self._auditors[self._report.day // 3 % len(self._auditors)]
         if auditor.has_backup and (self._synchronized or self._report.day % 3 == 1):
@@ -207,7 +209,10 @@ class Life:
         # A retried write has succeeded, so it is no reason.
         lost_response = counts["injected lost_store_response"] or counts["injected lost_server_response"]
         reads = role in ("verify", "drill")
-        damage = self._auditors[0].damaged if reads else any(one.unverified for one in self._auditors)
+        # A set that carries a lost stream is incomplete, which these two report.
+        damage = (
+            (self._auditors[0].damaged or self._carried) if reads else any(one.unverified for one in self._auditors)
+        )
         if not (self._follow_advice(" ".join(errors)) or lost_response or damage):
             damaged = ["damage"] if any(one.damaged for one in self._auditors) else []
             self._report.add([Finding(f"{role}_fails", outcome["sentence"])], damaged)
@@ -253,11 +258,12 @@ class Life:
         point = Point(
             self._began,
             application.now(),
-            {name: one for name, one in application.account.items() if not (continuous and name in self._carried)},
+            application.account,
             clock.host_time(),
             certain,
             self._continuous and not self._new_recipients,
             bool(clock.offset),
+            frozenset(self._carried if continuous else ()),
         )
         self._new_recipients &= not certain
         self._continuous |= continuous and certain
@@ -308,7 +314,7 @@ class Life:
         self._lost[name] = self._report.day + chance.randint(2, 12)
         for one in self._auditors:
             last = one.history.points[-1]
-            if last.certain and last.account.get(name) == stream and one.newest_is_intact:
+            if last.is_certain(name) and last.account.get(name) == stream and one.newest_is_intact:
                 one.protected[name] = last
         self._carried.add(name)
         self._application.lose_stream()
@@ -356,6 +362,7 @@ class Life:
                 fetch = {**access, "source": access["path"], **self._host.access(local.storage)}
                 if not self._host.run("jetstream_backup_fetch", fetch).get("failed"):
                     local.history.points, local.window_start = list(copy.history.points), self._application.now()
+                    self._carried.update(self._lost)
                 elif copy.newest_is_intact:
                     self._report.add([Finding("fetch_fails", "the new host cannot fetch the newest backup set")])
         shutil.rmtree(old)

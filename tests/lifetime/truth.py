@@ -40,6 +40,11 @@ class Point:
     certain: bool = True
     continues: bool = True
     skewed: bool = False
+    #: Lost streams, whose last backup it may have kept instead.
+    carried: frozenset[str] = frozenset()
+
+    def is_certain(self, stream: str) -> bool:
+        return self.certain and stream not in self.carried
 
 
 class Truth:
