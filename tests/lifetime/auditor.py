@@ -106,7 +106,11 @@ class Auditor:
 
     def check_newest(self, *, newest_key: bool = False) -> None:
         """The newest backup set has the last successful backup, or a later one."""
-        self._report(self.history.check_newest(self._restore(newest_key=newest_key)))
+        restore = self._restore(newest_key=newest_key)
+        self._report(self.history.check_newest(restore))
+        # Uploads are atomic, so a kill leaves no unfinished set in a store.
+        if self.name == "store" and not self.damaged and judge.warns(restore.result, "repository_damaged"):
+            self._report([Finding("newest_set_damaged", str(restore))])
 
     def check_protected(self, stream: str) -> None:
         """The last backup of a lost stream has survived every prune."""

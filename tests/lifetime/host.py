@@ -96,7 +96,7 @@ class Host:
         """Run a module with the fault that is planned for it. Raises KilledError."""
         fault, report = None, self.report
         if self.planned and self.planned.module == module:
-            fault = Fault(self.planned.kind, int(self.planned.share * (self.counts[module][self.planned.kind] or 20)))
+            fault = Fault(self.planned.kind, int(self.planned.share * (self.counts[module][self.planned.kind] or 8)))
             self.planned = None
         shown = {name: arguments[name] for name in ("path", "set", "before", "verify") if name in arguments}
         try:

@@ -84,9 +84,11 @@ def _watch_store(meter: Meter) -> None:
         return real(*args, **more)
 
     def write(real: Real, *args: Any, **more: Any) -> Any:
-        meter.kill_point()
+        # Most writes are those of locks. A kill at any other leaves them behind too.
+        kill_point = (lambda: None) if "/at-work/" in args[1] else meter.kill_point
+        kill_point()
         result = real(*args, **more)
-        meter.kill_point()
+        kill_point()
         if meter.is_due("lost_store_response"):
             raise product("_store.place.StoreError")("The response was lost.", error="store_unreachable")
         return result
