@@ -161,7 +161,7 @@ class History:
                 yield Finding("listed_time_differs" if name in listed else "silent_loss", text)
             elif name in listed and warned and not hidden_damage:
                 yield Finding("false_older_backup" if exact else "listed_time_warns", text)
-            elif name not in listed and not warned:
+            elif name not in listed and not (warned or warns(result, "backup_suspect", name)):
                 yield Finding("unlisted_time_silent", text)
         yield from self._check_recovery_points(restore)
 
