@@ -97,6 +97,9 @@ quick:
   - integration/restore/test_deferred_digest.py::test_a_live_stream_is_not_touched[merge-purge]
 
 ci:
+  - integration/archive/test_recovery_window.py::test_a_nightly_prune_keeps_the_continuous_history_of_the_window[store]
+  - integration/archive/test_recovery_window.py::test_new_chains_and_nightly_backups_leave_no_gap[directory]
+  - integration/archive/test_recovery_window.py::test_the_report_and_the_metrics_show_the_window_and_its_gaps[store]
   - integration/backup/test_salted_digests.py::test_four_digits_cannot_be_guessed[continuous]
   - integration/backup/test_store_contract.py::test_a_backup_whose_commit_succeeds_with_an_error
   - integration/backup/test_store_contract.py::test_a_rejected_condition_is_sent_once

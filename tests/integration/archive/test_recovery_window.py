@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import datetime
 import json
+import os
+import resource
 
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
@@ -281,3 +283,20 @@ def test_the_playbooks_keep_the_window_and_report_the_time_reached(host, tmp_pat
         report = runbook("restore", restore_before="2099-01-01T00:00:00Z", **more)
         assert report["streams"][0]["recovery_point"] == host.restorable()["ranges"][-1]["to"]
         assert "older_backup" in [one["code"] for one in report["warning_details"]]
+
+
+@pytest.mark.parametrize("host", ["store"], indirect=True)
+def test_verifying_the_window_needs_temporary_space_for_one_day(host):
+    host.nightly()
+    for _day in range(4):
+        publish(host.server, "ORDERS.a", *(os.urandom(1 << 19) for _message in range(10)))
+        host.interval()
+        host.write(1)
+        host.nightly()
+    done = run_module(
+        "jetstream_backup_info",
+        {"path": host.path, "verify": "full", "set": "latest", "recovery_window": True},
+        preexec=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (12 << 20, 12 << 20)),
+    )
+    assert done.get("valid"), done
+    assert done["checked"] > 4

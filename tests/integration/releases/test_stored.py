@@ -177,6 +177,7 @@ def test_packs_journals_and_records(stored, kind, make_server):
     job = {**where, **keys, "identity_file": stored / "stores" / "metadata_recipients.txt"}
     now = oracle.picture(server)
     do("account_backup", **server.connection(), **job, sets=True, mode="incremental")
+    assert do("backup_prune", path=where["path"], keep_last=9)["recovery_window"]["after"]
     # The first set is pinned, and the journal has passed a drill.
     assert do("backup_prune", path=where["path"], keep_last=1)["removed"] == [packed]
     assert do("backup_info", **where, verify="full")["valid"]

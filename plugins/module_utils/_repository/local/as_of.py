@@ -152,7 +152,9 @@ class Search:
         if 0 < time_ns(manifest.created) <= at:
             self._existed.add(name)
         if one.set is not self._chosen and span_of(manifest).first > at:
-            self._passed.add(name)
+            # Before 1.3.0, a full backup had the host's time. If nothing is older, its chain may prove that wrong.
+            if self._chosen or manifest.chain or max(time_ns(manifest.created), time_ns(manifest.state.last_ts)) > at:
+                self._passed.add(name)
         elif self._reaches(name) and not (one.intact and one.last >= at):
             return
         # A snapshot that was being transferred at that time can have later messages.

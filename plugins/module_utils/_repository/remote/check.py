@@ -48,6 +48,7 @@ from .history import LastGood
 from .index import Files
 from .journal import Journal, marker_key, set_key
 from .outline import download
+from .packs import Unpacked
 from .parallel import REQUESTS
 from .repository import StoreRepository
 from .results import SAVE_EVERY
@@ -87,6 +88,8 @@ class StoreReader(RepositoryReader):
         self._exists = functools.cache(self._set_exists)
         #: The kind of the results that this run has recorded.
         self._recorded = ""
+        #: The set or journal whose packs are being read.
+        self._unpacking = ""
 
     def backups(self) -> list[str]:
         query, repository = self._query, self.repository
@@ -287,6 +290,10 @@ class StoreReader(RepositoryReader):
 
     def _check(self, path: str, level: str, stop: Stop | None, moved: Moved) -> Backup:
         (source, files), history, since = self._backup(path), self.repository.history, ""
+        if level != "none" and source.about.first != self._unpacking:
+            # The packs of a whole recovery window would not fit into the temporary space.
+            self._unpacking = source.about.first
+            Unpacked.release(self._store)
         backup = _inspect(_Objects(source, files, self._reads), path, level, stop, moved)
         if not backup.valid:
             with self._recording:

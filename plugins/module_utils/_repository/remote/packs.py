@@ -163,6 +163,13 @@ class Unpacked:
                 cls._of_store[store] = cls(store)
             return cls._of_store[store]
 
+    @classmethod
+    def release(cls, store: Store) -> None:
+        """Start afresh, except for the known damage. The temporary space is freed when its last reader ends."""
+        fresh = cls(store)
+        fresh.damaged = cls.of(store).damaged
+        cls._of_store[store] = fresh
+
     def load(self, source: str, sizes: t.Mapping[str, int], read: t.Callable[[str], t.Iterator[bytes]]) -> None:
         """Take in the packs with these keys and sizes. Raises StoreError."""
 

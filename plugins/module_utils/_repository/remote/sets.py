@@ -122,7 +122,9 @@ class Source:
     def backup_set(self) -> BackupSet:
         """The set with its file. Its path is its address. Raises StoreError, InvalidBackupError."""
         address = f"{self.store.place}/{self.account}/{self.about.name}"
-        return BackupSet(self.about.name, address, parse(self._index.set_file.encode(), f"{address}.json"))
+        file = parse(self._index.set_file.encode(), f"{address}.json")
+        timing = file.timing.since_set(self.about.first if self.about.point else "")
+        return BackupSet(self.about.name, address, dataclasses.replace(file, timing=timing))
 
     def manifests(self, only: t.Container[str] | None = None) -> dict[str, Manifest]:
         """The manifests of all or `only` some streams. Raises StoreError, InvalidBackupError."""
