@@ -300,3 +300,15 @@ def test_verifying_the_window_needs_temporary_space_for_one_day(host):
     )
     assert done.get("valid"), done
     assert done["checked"] > 4
+
+
+def test_a_later_set_confirms_the_backup_of_an_idle_stream(host, tmp_path):
+    create_stream(host.server, "IDLE")
+    host.interval()
+    point = host.write(1)
+    host.interval()
+    for one in host.run("backup_info", before=point[0])["restorable"]:
+        assert parsed(one["ranges"][-1]["to"]) > parsed(point[0]), one
+    if "://" in host.path:
+        host.run("backup_fetch", source=host.path, before=point[0], path=str(tmp_path / "fetched/APP"))
+        host.restores_exactly([point], path=str(tmp_path / "fetched/APP"))

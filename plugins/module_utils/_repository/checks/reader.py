@@ -223,6 +223,7 @@ class DirectoryReader(RepositoryReader):
         if query.set or query.before:
             parts = self.repository.select(query.set, query.before)
             self.used = parts[-1][0].name
+            self.known.update((one.path, one) for one, _names in parts)
             return sorted(os.path.join(one.path, name) for one, names in parts for name in names)
         if not query.newest_only:
             return list(below(self.repository.path))

@@ -45,6 +45,8 @@ class AsOf:
     later: BackupSet
     held: dict[str, str]
     behind: dict[str, Behind]
+    #: See `Search.confirmed`.
+    confirmed: t.Callable[[BackupSet], BackupSet]
 
 
 def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
@@ -87,7 +89,9 @@ def backups_at(
     for path in {one.path for one in held.values()}:
         hold(path)
     paths = {name: os.path.join(one.path, name) for name, one in held.items()}
-    return AsOf(in_ns(before), chosen, search.next_set or t.cast("BackupSet", chosen), paths, search.behind())
+    return AsOf(
+        in_ns(before), chosen, search.next_set or t.cast("BackupSet", chosen), paths, search.behind(), search.confirmed
+    )
 
 
 class _Candidate(t.NamedTuple):
@@ -168,6 +172,16 @@ class Search:
             for name, one in self._best.items()
             if one.set is not self._chosen or (one.manifest.chain and one.manifest.recovery_ns >= self._time_ns)
         }
+
+    def confirmed(self, one: BackupSet) -> BackupSet:
+        """A set whose members say for how long later sets have found their streams unchanged."""
+        own = {
+            name: dataclasses.replace(one.streams[name], current_at=best.member.current_at)
+            for name, best in self._best.items()
+            if best.set.name == one.name and name in one.streams
+        }
+        about = one.about and dataclasses.replace(one.about, streams={**one.streams, **own})
+        return dataclasses.replace(one, about=about)
 
     def behind(self) -> dict[str, Behind]:
         """The streams whose backups do not reach the time."""

@@ -73,7 +73,8 @@ class DirectoryRepository(Repository):
             streams[chosen.path] = [name for name in there if name not in held]
         for name, path in held.items():
             streams.setdefault(os.path.dirname(path), []).append(name)
-        return [(one, sorted(streams[one.path])) for one in self._listed if one.path in streams]
+        sets = (moment.confirmed(one) if moment else one for one in self._listed if one.path in streams)
+        return [(one, sorted(streams[one.path])) for one in sets]
 
     def contents(self, name: str, streams: t.Iterable[str]) -> Contents:
         return {stream: stream_contents(os.path.join(self.path, name, stream)) for stream in streams}

@@ -100,7 +100,9 @@ class StoreReader(RepositoryReader):
         repository.keys()  # An unusable key is refused also if these sets need none.
         parts: dict[str, t.Sequence[str] | None] = dict.fromkeys(one.name for one in self._heads)
         if query.before:
-            parts = {one.name: streams for one, streams in repository.select("", query.before)}
+            selected = repository.select("", query.before)
+            self.known.update((one.path, one) for one, _streams in selected)
+            parts = {one.name: streams for one, streams in selected}
             self.used = min(parts)
         elif query.set:
             # A continuous backup can have added a set since the listing.
@@ -175,7 +177,8 @@ class StoreReader(RepositoryReader):
         if self._query.data:
             source.require_data_key()
         try:
-            opened = self.known[source.backup_set.path] = source.backup_set
+            opened = source.backup_set
+            self.known.setdefault(opened.path, opened)
         except StoreError as exc:
             if self._query.data and exc.error in LOST:
                 # The index of a point is no object of its own.

@@ -131,13 +131,14 @@ class StoreRepository(Repository):
             source = self.source(wanted, choose)
             return [(source.backup_set, sorted(source.index().streams))]
         chosen, later = self._sets_around(before, lambda name: self.source(name).backup_set)
-        held = Search(chosen, later, in_ns(before), self._manifests, self._is_intact).held()
+        search = Search(chosen, later, in_ns(before), self._manifests, self._is_intact)
+        held = search.held()
         parts = {chosen.name: self.source(chosen.name).index().streams.keys() - held.keys()} if chosen else {}
         for name, one in held.items():
             parts.setdefault(one.name, set()).add(name)
         if not parts:
             raise self._too_early(before)
-        return [(self.source(name).backup_set, sorted(streams)) for name, streams in sorted(parts.items())]
+        return [(search.confirmed(self.source(name).backup_set), sorted(own)) for name, own in sorted(parts.items())]
 
     def _sets_around(
         self, before: str, opened: t.Callable[[str], BackupSet]

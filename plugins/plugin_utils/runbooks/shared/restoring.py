@@ -122,7 +122,7 @@ class RestoreCall(t.TypedDict, total=False):
     kind: str
     options: Json
     intact: list[RestoredStream]
-    #: Of a full backup that was chosen for a point in time. The module does not know that time.
+    #: Of one backup that was chosen for a point in time. Its module sees no later set that confirms it.
     recovery_point: str
     warnings: list[Detail]
 
@@ -308,8 +308,8 @@ def _call(source: Source, own: RestoreVariables, options: Json, info: Backups) -
     if own["before"] and backup.get("increments"):
         some.setdefault("until", own["before"])
     call: RestoreCall = {"kind": "stream", "options": {**some, **own_name}}
-    # The module would rewrite a full backup for a time that cuts nothing.
-    if own["before"] and "until" not in some and (last := backup.get("current_at") or backup.get("started_at")):
+    last = backup.get("current_at") or backup.get("started_at")
+    if own["before"] and last and "until" not in options:
         requested, reached = values.moment(own["before"], "before"), values.moment(last, "current_at")
         call["recovery_point"] = time_text(min(requested, reached))
         call["warnings"] = [Behind(last).warning(source["stream_name"]).to_result()] if reached < requested else []
@@ -326,9 +326,10 @@ def _until_now(before: str, info: Backups) -> str:
 
 
 def _with_recovery_point(call: RestoreCall, result: Restore) -> Restore:
-    if "recovery_point" not in call or has_failed(result):
+    own = result.get("warning_details") or []
+    if "recovery_point" not in call or has_failed(result) or any(one["code"] == "moment_between" for one in own):
         return result
-    warnings = [*(result.get("warning_details") or ()), *call["warnings"]]
+    warnings = [*(one for one in own if one["code"] != "older_backup"), *call["warnings"]]
     return {**result, "recovery_point": call["recovery_point"], "warning_details": warnings}
 
 
