@@ -269,7 +269,7 @@ def check_growth(name: str, samples: Sequence[tuple[int, int]], settled: int) ->
     """A cost levels off from the day `settled`, when retention deletes as much as backups add. `samples`: by day.
 
     Chains make costs rise and fall. So this compares the two halves of that time, and reports if both the median and
-    the peak grew at least half as fast as the repository's age.
+    the peak grew at least half as fast as the repository's age, and the cost has not fallen back at the end.
     """
     steady = [one for one in samples if one[0] >= settled]
     if len(steady) < 6 or steady[-1][0] - settled < 25:
@@ -277,5 +277,6 @@ def check_growth(name: str, samples: Sequence[tuple[int, int]], settled: int) ->
     (early_days, early), (late_days, late) = zip(*steady[: len(steady) // 2]), zip(*steady[len(steady) // 2 :])
     limit = (1 + statistics.mean(late_days) / statistics.mean(early_days)) / 2
     first, second = statistics.median(early), statistics.median(late)
-    if second > first * limit and max(late) > max(early) * limit:
+    last_week = statistics.median(value for day, value in steady if day > late_days[-1] - 7)
+    if min(second, last_week) > first * limit and max(late) > max(early) * limit:
         yield Finding("growth", f"{name}: {first:.0f} from day {early_days[0]}, {second:.0f} from day {late_days[0]}")

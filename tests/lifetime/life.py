@@ -248,7 +248,10 @@ class Life:
             if module in (ARCHIVE, BACKUP):
                 self._add_point(certain=not result.get("failed"), continuous=module == ARCHIVE)
             elif module == COPY:
-                self._copied(certain=not result.get("failed"))
+                # A copy learns of idle time only with the next new set (docs/backup.md).
+                history = self._auditors[-1].history
+                idle = history.points and all(one.account == history.points[-1].account for one in self._uncopied)
+                self._copied(certain=not result.get("failed") and bool(result["copied"] or not idle))
         if module == BACKUP and not result.get("failed"):
             self._report.add(judge.check_skew_warning(result, self._host.clock.offset))
         return result
