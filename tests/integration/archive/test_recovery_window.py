@@ -312,3 +312,8 @@ def test_a_later_set_confirms_the_backup_of_an_idle_stream(host, tmp_path):
     if "://" in host.path:
         host.run("backup_fetch", source=host.path, before=point[0], path=str(tmp_path / "fetched/APP"))
         host.restores_exactly([point], path=str(tmp_path / "fetched/APP"))
+    else:
+        next(tmp_path.glob("repository/APP/latest/IDLE/stream.*")).unlink()
+        idle, _orders = host.run("backup_info")["restorable"]
+        assert parsed(idle["ranges"][-1]["to"]) > parsed(point[0])
+        host.restores_exactly([point])

@@ -548,11 +548,12 @@ def test_a_merge_is_confirmed_only_where_jobs_may_come_again() -> None:
 def test_one_stream_comes_from_a_place_under_another_name_as_of_a_moment() -> None:
     far = {**listing(stored(increments=2)), "sets": [NEWEST]}
     host = Host(backup_info=far, stream_restore=would("would_create", "COPY"))
-    own: dict[str, Any] = {"account": "APP", "into": "APP", "streams": ["ORDERS"], "stream_name": "COPY", "before": "T"}
+    own: dict[str, Any] = {"account": "APP", "into": "APP", "streams": ["ORDERS"], "stream_name": "COPY"}
+    own["before"] = "2026-11-22T01:00:00Z"
     report = play("restore", host, check=True, repository=FAR, fetch_path="/f", **own)
     assert [one["object"] for one in report["plan"]] == ["APP > COPY"]
     assert [one["temp_path"] for one in host.asked("stream_restore")] == ["/f"]
-    assert [(one["stream"], one["until"]) for one in host.asked("stream_restore")] == [("COPY", "T")]
+    assert [(one["stream"], one["until"]) for one in host.asked("stream_restore")] == [("COPY", own["before"])]
 
 
 @pytest.mark.parametrize(

@@ -181,17 +181,20 @@ class DirectoryReader(RepositoryReader):
         sets, seen = listed_sets(self.repository.path), set[str]()
         if not any(one.whole for one in sets):
             return  # a restore needs one set file
+        # The newest set with a backup has confirmed it last, even if its own link to the files is lost.
+        confirmed: dict[str, Member] = {}
         required = {one.name for one in (window_sets(sets) if window else sets)}
         for one in (rebuilt(one) for one in reversed(sets) if one.name in required or not one.unread):
             for name, member in one.streams.items():
-                # The newest set with a backup has confirmed it last, but a rebuilt one does not know when.
                 if not member.digest or member.digest in seen:
                     continue
+                if member.current_at:  # a rebuilt set does not know it
+                    confirmed.setdefault(member.digest, member)
                 backup = survey(os.path.join(one.path, name), "none")
                 backup = dataclasses.replace(backup, problems=(*backup.problems, *self._errors.get(backup.path, ())))
                 if backup.manifest and not known_damage(backup):
                     seen.update([member.digest] if member.current_at else ())
-                    yield backup.manifest, member
+                    yield backup.manifest, confirmed.pop(member.digest, member)
                 elif part := self._intact_part(backup):
                     yield part, dataclasses.replace(member, current_at="")
 

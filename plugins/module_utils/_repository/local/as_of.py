@@ -124,7 +124,7 @@ class Search:
     ) -> None:
         self._chosen, self._time_ns = chosen, time_ns
         self._best: dict[str, _Candidate] = {}
-        #: Streams with a backup that begins after the time, and streams that were created before it.
+        #: Streams with a backup that begins after the time, and streams that may have existed then.
         self._passed, self._existed = set[str](), set[str]()
         self._unreadable: dict[str, BackupSet] = {}
         self.next_set: BackupSet | None = None
@@ -153,7 +153,8 @@ class Search:
 
     def _consider(self, name: str, one: _Candidate) -> None:
         at, manifest = self._time_ns, one.manifest
-        if 0 < time_ns(manifest.created) <= at:
+        # Without an earlier set, nothing shows whether the stream had a predecessor of its name.
+        if self._chosen is None or 0 < time_ns(manifest.created) <= at:
             self._existed.add(name)
         if one.set is not self._chosen and span_of(manifest).first > at:
             # Before 1.3.0, a full backup had the host's time. If nothing is older, its chain may prove that wrong.
