@@ -317,3 +317,14 @@ def test_a_later_set_confirms_the_backup_of_an_idle_stream(host, tmp_path):
         idle, _orders = host.run("backup_info")["restorable"]
         assert parsed(idle["ranges"][-1]["to"]) > parsed(point[0])
         host.restores_exactly([point])
+
+
+@pytest.mark.parametrize("host", ["store"], indirect=True)
+def test_a_job_renews_a_chain_that_an_earlier_run_has_filled(host):
+    host.interval()
+    for _night in range(2):
+        point = host.write(1)
+        host.nightly()
+    assert "full_reason" in host.interval(chain_max="2")["streams"][0]
+    assert host.restorable()["gaps"] == []
+    host.restores_exactly([point])

@@ -77,7 +77,7 @@ class Interval(SetBackup):
         results, notes = await super().run()
         known = self._known
         # A renewal follows without a pause, so one must not cause the next.
-        known.set, known.ended = self.set, set() if self._renewed else self._ended_chains()
+        known.set, known.ended = self.set, set() if self._renewed else self._ended_chains(results)
         for result in results:
             self._remember(result)
         for name in set(known.tracks) - {result.stream for result in results}:
@@ -96,8 +96,9 @@ class Interval(SetBackup):
         elif result.changed:
             track.messages += track.ahead(manifest.state)
         if result.changed:
-            ended = result.stream in self._known.ended  # then it must not pass for idle
-            track.seen = None if ended else (manifest.created, manifest.config, manifest.state)
+            track.seen = (manifest.created, manifest.config, manifest.state)
+        if result.stream in self._known.ended:
+            track.seen = None  # it must not pass for idle
         track.manifest, track.last_seq, track.trouble = manifest, manifest.state.last_seq, ""
         track.full_reason = result.full_reason or track.full_reason
         if result.stream not in self._postponed:
@@ -139,15 +140,15 @@ class Interval(SetBackup):
         # The set before each merge stays, so chains that can be merged end together.
         return 1 if self._backups.can_merge else 1 - zlib.crc32(stream.encode()) % _GROUPS / (2 * _GROUPS)
 
-    def _ended_chains(self) -> set[str]:
-        """The streams that have got their last increment before a full backup."""
+    def _ended_chains(self, results: t.Iterable[StreamResult]) -> set[str]:
+        """The streams that have got their last increment before a full backup, in this interval or from another run."""
         options = functools.cache(lambda share: dataclasses.replace(self._options.stream, chain_share=share))
         return {
-            name
-            for name, one in self._results.items()
-            if one.changed
+            one.stream
+            for one in results
+            if (one.changed or not self._same)
             and one.manifest
-            and ends_chain(one.manifest, options(self._chain_share(name)), self._backups)
+            and ends_chain(one.manifest, options(self._chain_share(one.stream)), self._backups)
         }
 
     async def _list_again(self, staging: Staging) -> Listing[StreamInfo]:
