@@ -100,6 +100,8 @@ class History:
 
     truth: Truth
     points: list[Point] = dataclasses.field(default_factory=list)
+    #: The first point that came with a set of its own. A fetched set has the earlier ones only in its chains.
+    first_set: int = 0
 
     def _before(self, name: str, time: int) -> list[Point]:
         return list(_nearest((one for one in reversed(self.points) if one.began < time), name, time))
@@ -228,11 +230,12 @@ class History:
         if "recovery_window" in keep or not self.points:
             return start
         # The default reaches no further back than the oldest set that the other rules keep.
-        kept = self.points[-keep.get("last", 1) :]
+        sets = self.points[self.first_set :]
+        kept = sets[-keep.get("last", 1) :]
         for rule in keep.keys() & _PERIODS.keys():
             newest = {
                 datetime.datetime.fromtimestamp(one.host_time, datetime.UTC).strftime(_PERIODS[rule]): one
-                for one in self.points
+                for one in sets
             }
             kept += [newest[period] for period in sorted(newest)[-keep[rule] :]]
         return max(start, min(one.began for one in kept))

@@ -365,6 +365,7 @@ class Life:
                 fetch = {**access, "source": access["path"], **self._host.access(local.storage)}
                 if not self._host.run("jetstream_backup_fetch", fetch).get("failed"):
                     local.history.points, local.window_start = list(copy.history.points), self._application.now()
+                    local.history.first_set = max(len(copy.history.points) - 1, 0)
                     self._carried.update(self._lost)
                 elif copy.newest_is_intact:
                     self._report.add([Finding("fetch_fails", "the new host cannot fetch the newest backup set")])

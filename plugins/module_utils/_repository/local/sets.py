@@ -24,6 +24,7 @@ from ..._base.choices import InputError
 from ..._base.files import SET_FILE, UnreadableError, read_optional
 from ..._base.locks import hold
 from ..._base.lookup import entries, is_dir, is_link, names_in, require_readable
+from ..._base.times import format_time
 from .. import formats
 from ..errors import InvalidBackupError, NewerBackupError, PathError
 from .directory import check_directory_path, looks_like_backup
@@ -229,7 +230,7 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
     # A later set can also show an earlier moment, or stand for a set that is gone.
     if before or wanted == LATEST or not fitting:
         refuse_unreadable([one for one in sets if not fitting or one.name > fitting[-1].name])
-    there = ", ".join(f"{one.name} (finished {one.finished_at})" for one in whole[-10:]) or "none"
+    there = ", ".join(f"{one.name} (finished {format_time(one.finished_ns, 6)})" for one in whole[-10:]) or "none"
     there = f"... {there}" if len(whole) > 10 else there
     if not whole:
         advice = f"{_unfinished(sets[-1])} Use an off-site copy, or run a backup." if sets else "Run a backup first."
