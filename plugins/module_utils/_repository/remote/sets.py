@@ -178,7 +178,8 @@ class Source:
 
     def only(self, streams: t.Collection[str]) -> Source:
         """The same set with only these streams. It takes less memory."""
-        file, part = t.cast("SetFile", self.backup_set.about), dataclasses.replace(self)
+        file: SetFile = t.cast("SetFile", self.backup_set.about)
+        part = dataclasses.replace(self)
         text = content_of(dataclasses.replace(file, streams={name: file.streams[name] for name in streams})).decode()
         files = {name: self._index.streams[name] for name in streams}
         vars(part)["_index"] = trimmed(dataclasses.replace(self._index, set_file=text, streams=files))
