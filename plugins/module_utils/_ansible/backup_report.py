@@ -98,6 +98,9 @@ def overview_of(found: Selection, *, title: str = "", limits: Limits) -> Json:
     overview = Overview(len(found.readers))
     accounts = [one.overview(overview) for one in found.readers]
     for reader, account in zip(found.readers, accounts):
+        cells = (cell for row in account["streams"] for cell in row["cells"].values())
+        if not (any(one["continuous"] for one in account["sets"]) or any("since" in cell for cell in cells)):
+            continue  # Full backups are only points in time, which the sets show.
         current = {row["stream"]: (row["newest"] or {}).get("current_at") or "" for row in account["streams"]}
         account.update(describe_window(account["sets"], reader.history(window=True), current))
     return make_overview(found.path, accounts, overview.disk, title=title, limits=limits)

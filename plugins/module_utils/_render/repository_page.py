@@ -163,18 +163,13 @@ def _window_summary(account: Json) -> str:
 
 
 def _window_rows(account: Json) -> list[tuple[str, list[str], list[str]]]:
-    """The newest ranges and gaps of each stream. Nightly full backups are only points, which the sets show."""
+    """The newest ranges and gaps of each stream."""
 
     def newest(spans: t.Sequence[Json]) -> list[str]:
         lines = [f"{time_ranges([one])} ({duration(length(one))})" for one in reversed(spans[-_RANGES:])]
         return [*lines, f"and {len(spans) - _RANGES:,} earlier"] if len(spans) > _RANGES else lines or ["none"]
 
-    chained = {row["stream"] for row in account["streams"] if any("since" in one for one in row["cells"].values())}
-    return [
-        (name, newest(one["ranges"]), newest(one["gaps"]))
-        for name, one in account.get("restorable", {}).items()
-        if account["recovery_window"] or name in chained
-    ]
+    return [(name, newest(one["ranges"]), newest(one["gaps"])) for name, one in account.get("restorable", {}).items()]
 
 
 def _row(row: Json, shown: t.Sequence[str]) -> str:
