@@ -71,7 +71,8 @@ class ModuleProcess:
         with tempfile.TemporaryFile("w+", encoding="utf-8") as stdin:
             json.dump({"ANSIBLE_MODULE_ARGS": args}, stdin)
             stdin.seek(0)
-            forked = None if preexec else warm.start(name, stdin, environment)
+            # The first run decides the environment of all forks, so a preloaded library gets its own interpreter.
+            forked = None if preexec or "LD_PRELOAD" in (env or {}) else warm.start(name, stdin, environment)
             # As the forked process does, run the file in NATSOPS_PRELUDE first.
             prelude = (
                 ["-P", "-c", _EACH_FILE, environment["NATSOPS_PRELUDE"]] if "NATSOPS_PRELUDE" in environment else []

@@ -29,7 +29,7 @@ from typing import IO, Any
 
 MODULES = "ansible_collections.natsops.jetstream.plugins.modules"
 # What an interpreter or the system's loader reads once, at its start.
-AT_START = ("PYTHON", "LC_", "LANG", "TZ", "LD_", "MALLOC_", "FAKETIME")
+AT_START = ("PYTHON", "LC_", "LANG", "TZ", "LD_", "MALLOC_")
 NUMBER = struct.Struct("i")
 # Each module measures its own coverage, for the test that started it.
 COVERAGE = "COVERAGE_PROCESS_START"
