@@ -33,6 +33,7 @@ class Auditor:
         self.window_start = self.intact_since = 0
         #: Whether an object was ever damaged, and how, if no verification has recorded that yet.
         self.damaged, self.unverified = False, ""
+        self.damaged_on = 0
         #: The last recovery point of each lost stream, until the operator accepts the loss.
         self.protected: dict[str, Point] = {}
         #: The arguments of the last scheduled prune.
@@ -173,6 +174,7 @@ class Auditor:
         else:
             storage.write(key, content[:at] + (bytes([content[at] ^ 1]) + content[at + 1 :] if how == "flip" else b""))
         self.damaged, self.unverified, self.intact_since = True, how, _NEVER
+        self.damaged_on = report.day
         self.protected.clear()
         self.window_start = max(self.window_start, history.window_start(keep, self._host.clock.host_time()))
         damaged = self._probe(times, self._ranges())

@@ -187,12 +187,13 @@ class Life:
 
     def _job(self, role: str, pause: Pause | None = None, **variables: Any) -> bool:
         """Run a playbook, and return whether it succeeded. It may fail only for a reason that the test has caused."""
-        counts, errors = collections.Counter[str](), list[str]()
+        counts, errors, warnings = collections.Counter[str](), list[str](), list[str]()
 
         def run_module(module: str, arguments: dict[str, Any]) -> Result:
             result = self._module(module, arguments, pause)
             counts.update(self._host.counts[module])
             errors.extend([result["msg"]] if result.get("failed") else [])
+            warnings.extend(one["msg"] for one in result.get("warning_details", ()))
             return result
 
         try:
@@ -208,15 +209,31 @@ class Life:
         self._report.log(f"{role} failed: {outcome['sentence']}")
         # A retried write has succeeded, so it is no reason.
         lost_response = counts["injected lost_store_response"] or counts["injected lost_server_response"]
-        reads = role in ("verify", "drill")
         # A set that carries a lost stream is incomplete, which these two report.
-        damage = (
-            (self._auditors[0].damaged or self._carried) if reads else any(one.unverified for one in self._auditors)
-        )
-        if not (self._follow_advice(" ".join(errors)) or lost_response or damage):
+        incomplete = role in ("verify", "drill") and self._carried
+        advised = self._follow_advice(" ".join(errors))
+        if not (advised or lost_response or incomplete or self._meets_damage(role) or self._remove_expired(warnings)):
             damaged = ["damage"] if any(one.damaged for one in self._auditors) else []
             self._report.add([Finding(f"{role}_fails", outcome["sentence"])], damaged)
         return False
+
+    def _meets_damage(self, role: str) -> bool:
+        """A drill reads the newest set, and a verification all that have not expired. Other jobs avoid known damage."""
+        own = self._auditors[0]
+        if role == "verify":
+            return own.damaged and self._report.day <= own.damaged_on + SETTLED
+        if role == "drill":
+            return own.damaged and not own.newest_is_intact
+        return any(one.unverified for one in self._auditors)
+
+    def _remove_expired(self, warnings: list[str]) -> bool:
+        """Retention never deletes a directory that has lost its set file. A verification asks the operator to."""
+        paths = re.findall(r"Backup set (\S+) is unusable .* remove it", "\n".join(warnings))
+        for path in paths:
+            self._report.log(f"deleting {path}, as advised")
+            shutil.rmtree(path)
+            Path(f"{path}.json").unlink(missing_ok=True)
+        return bool(paths) and self._auditors[0].damaged
 
     def _after_kill(self) -> None:
         for one in self._auditors:
@@ -229,6 +246,7 @@ class Life:
         if (advice := re.search(r"take_over: (\w+)", message)) and advice[1] != self._host.take_over:
             self._host.take_over = advice[1]
             return store.damaged or bool(self._report.events["new host"])
+        # The prunes of release 1.2.0 advise this.
         if (advice := re.search(r"(sets/\w+\.json) .*sets: all.*\bdelete\b", message)) and store.damaged:
             self._report.log(f"deleting {advice[1]}, as advised")
             store.storage.delete(advice[1])
