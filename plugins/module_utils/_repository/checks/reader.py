@@ -28,7 +28,7 @@ from ..local.prune import pin_of
 from ..local.repository import DirectoryRepository
 from ..local.retention import in_window
 from ..local.set_file import Member
-from ..local.sets import LATEST, BackupSet, holds_sets, listed_sets, newest, refuse_unreadable, sets_of
+from ..local.sets import LATEST, BackupSet, holds_sets, in_ns, listed_sets, newest, refuse_unreadable, sets_of
 from ..local.wrong_path import below
 from ..manifest import Manifest
 from ..prune import DAMAGED_PIN
@@ -36,7 +36,7 @@ from ..repository import Repository, Stop
 from .backup import Backup, inspect, intact_increments, local_tails, survey
 from .files import Reads
 from .overview import Overview
-from .records import DrillRecord, known_damage, last_check, save_check, save_drill
+from .records import DrillRecord, known_damage, last_check, save_check, save_drill, sharing_key
 from .summary import account_in, set_json
 
 # A continuous backup removes only its last few sets, unless a run holds them.
@@ -83,7 +83,7 @@ class BackupReader:
         self.warnings: list[Note] = []
         #: The sets that were opened, by their addresses.
         self.known: dict[str, BackupSet | None] = {}
-        self._reads = Reads()
+        self._reads, self._saved_checks = Reads(), set[t.Hashable]()
 
     def threads(self, level: str) -> int:
         """How many backups to read at once. Threads only slow each other down if no data is read."""
@@ -100,8 +100,11 @@ class BackupReader:
     def check(self, path: str, level: str = "none", stop: Stop | None = None, moved: Moved = ignore) -> Backup:
         """As `inspect`, and record the result of a full check."""
         backup = self._read(path, level, stop, moved, reads=None if level == "none" else self._reads)
-        if self._write and level == "full" and backup.data and (warning := save_check(backup)):
-            self.warnings.append(warning)
+        if self._write and level == "full" and backup.data and (key := sharing_key(backup)) not in self._saved_checks:
+            if warning := save_check(backup):
+                self.warnings.append(warning)
+            else:
+                self._saved_checks.add(key)
         return backup
 
     def downloading(self) -> t.ContextManager[object]:
@@ -195,7 +198,12 @@ class DirectoryReader(RepositoryReader):
                 if backup.manifest and not known_damage(backup):
                     seen.update([member.digest] if member.current_at else ())
                     yield backup.manifest, confirmed.pop(member.digest, member)
-                elif part := self._intact_part(backup):
+                    continue
+                if (later := confirmed.get(member.digest)) and member.current_at:
+                    # A restore takes no backup from before the newest set of its time.
+                    until = min(in_ns(later.current_at), one.finished_ns - 1)
+                    confirmed[member.digest] = dataclasses.replace(later, current_at=format_time(until, 6))
+                if part := self._intact_part(backup):
                     yield part, dataclasses.replace(member, current_at="")
 
     def _intact_part(self, backup: Backup) -> Manifest | None:

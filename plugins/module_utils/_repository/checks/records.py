@@ -49,15 +49,31 @@ def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any], *, damage
         replace_file(os.path.join(backup.path, name), content, same=backup.place)
     except OSError as exc:
         return why(exc)
+    # One set can lose its link to a file that is intact in the others.
+    files = backup.manifest.files if backup.manifest else ()
+    names = [damaged_file(backup, files).name] if damage and files else [one.name for one in files]
     for path, place in _sharing(backup.path):
         with contextlib.suppress(OSError):
-            if not _newer(os.path.join(path, name)):
+            if _inodes(path, names) == _inodes(backup.path, names) and not _newer(os.path.join(path, name)):
                 replace_file(os.path.join(path, name), content, same=place)
     try:
         later = _extended(backup) if damage else None
     except OSError as exc:
         return why(exc)
     return write_note(later, name, {**note, "identity": identity(later)}) if later else ""
+
+
+def _inodes(path: str, names: t.Iterable[str]) -> tuple[tuple[int, int] | None, ...]:
+    found = (status(os.path.join(path, name)) for name in names)
+    return tuple((one.st_dev, one.st_ino) if one else None for one in found)
+
+
+def sharing_key(backup: Backup) -> t.Hashable:
+    """Equal for backups that one `write_note` covers."""
+    account, name = os.path.split(os.path.dirname(backup.path))
+    if not (backup.valid and backup.manifest and is_set_name(name)):
+        return backup.path
+    return account, _inodes(backup.path, (MANIFEST, *(one.name for one in backup.manifest.files)))
 
 
 def _extended(backup: Backup) -> Backup | None:
