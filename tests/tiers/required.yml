@@ -108,6 +108,7 @@ ci:
   - integration/releases/test_store_logins.py::test_a_restore_takes_the_key_that_can_read[environment]
   - integration/runbooks/test_planned_sets.py::test_a_backup_between_plan_and_confirmation[restore-]
   - integration/archive/test_into_stores.py::test_beside_a_merge_and_a_restore
+  - integration/archive/test_lost_commits.py::test_a_lost_set_is_reported_and_keeps_its_data[1]
   - integration/archive/test_one_damaged_object.py::test_a_journal_survives_the_loss_of_its_head[0]
   - integration/archive/test_open_readers.py::test_a_restored_stream_with_the_same_sequences
   - integration/archive/test_open_readers.py::test_an_interval_costs_one_request[2.15.3]

@@ -59,6 +59,8 @@ class BackupOptions:
     chain_share: float = 1.0
     #: Leave no gap in continuous history: take an increment wherever that is possible.
     seamless: bool = False
+    #: A later backup set than the previous one is lost or damaged.
+    after_loss: bool = False
     #: Begin a new chain, even if the stream has not changed since the last increment.
     renew: bool = False
     #: When a run last found the stream as its previous backup has it; see `Moment`.

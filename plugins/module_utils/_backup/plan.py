@@ -17,8 +17,9 @@ from .._base.threads import in_thread
 from .._base.times import ZERO, format_ns, parse_ns
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
+from .._nats.normal import stream_changes
 from .._nats.session import Session
-from .._nats.unfinished import fence_notes, fence_of
+from .._nats.unfinished import application_config, fence_notes, fence_of
 from .._repository.checks.backup import Backup
 from .._repository.checks.compare import consumers_back, unchanged_since, went_back
 from .._repository.checks.records import last_check, last_drill, why_suspect, with_known_damage
@@ -283,6 +284,9 @@ def why_full(
         return "a backup was merged into the stream"
     if manifest.with_consumers != (source.consumers is not None):
         return "the consumers option has changed since the previous backup"
+    # An increment would list the lost time as restorable, but deletions and configuration changes have no timestamps.
+    if options.after_loss and not _has_only_grown(source, manifest):
+        return "the last recovery point is lost or damaged"
     # A full backup leaves a gap after the last increment, unless it follows at once. A continuous backup sees to that.
     waits = options.seamless and not (options.renew or previous.can_merge) and len(tails_of(manifest)) < len(TAILS)
     if manifest.chain and not waits and ends_chain(manifest, options, previous):
@@ -324,6 +328,11 @@ def expected_size(source: Source, before: Backup) -> int:
     new = _new(source, t.cast("Manifest", before.manifest))
     messages = max(1, source.info.state.messages)
     return source.info.bytes * max(0, min(new, messages)) // messages
+
+
+def _has_only_grown(source: Source, before: Manifest) -> bool:
+    added = source.info.state.messages - before.state.messages
+    return added == _new(source, before) and not stream_changes(application_config(source.info.config), before.config)
 
 
 def _new(source: Source, before: Manifest) -> int:

@@ -212,7 +212,10 @@ class SetBackup(AccountBackup):
         if mode == AS_BEFORE:
             paths = (self._place(name) for name, one in self._before().items() if one.digest)
             mode = "auto" if continuous or any(map(self._backups.has_increments, paths)) else "full"
-        stream = dataclasses.replace(options, mode=mode, seamless=continuous and mode != "full" and not options.force)
+        seamless = continuous and mode != "full" and not options.force
+        sets = () if self._writer.unchanged else self._writer.sets()
+        after_loss = any(one.damaged and one.name > self._previous.name for one in sets if self._previous)
+        stream = dataclasses.replace(options, mode=mode, seamless=seamless, after_loss=after_loss)
         self._options = dataclasses.replace(self._options, stream=stream)
 
     def with_increments(self, results: t.Sequence[StreamResult]) -> list[str]:

@@ -319,6 +319,24 @@ def test_a_snapshot_is_verified_once_for_all_its_sets(lives, tmp_path, kind, mod
     assert len(list(tmp_path.glob("read-*"))) == len(snapshots) < info["checked"]
 
 
+def test_a_lost_hard_link_says_nothing_against_the_other_sets(lives, judge):
+    life = lives("directory")
+    life.backup(mode="incremental")  # it confirms the newest set
+    (lost := life.objects("2*/QUIET/tail-*")[-1]).unlink()
+    life.succeeds("backup_info", verify="full", set="latest")
+    info = life.succeeds("backup_info")
+    assert [one["path"] for one in info["backups"] if not one["valid"]] == [str(lost.parent)]
+    assert life.listed(info) == list(life.states)
+    done = life.restore(judge, before=info["restorable"][-1]["ranges"][-1]["to"])
+    assert messages(judge) == messages(life.server), done["msg"]
+
+
+def test_every_set_of_an_idle_stream_gets_the_result_of_its_verification(lives):
+    life = lives("directory")
+    life.succeeds("backup_info", verify="full")
+    assert len(life.objects("2*/QUIET/checked.json")) == len(life.objects("2*.json"))
+
+
 def test_the_oldest_set_serves_a_restore_without_its_file(lives, judge):
     life = lives("directory")
     for file in life.objects("2*.json")[:-2]:
@@ -340,7 +358,9 @@ def test_the_loss_of_the_newest_set_is_noticed(lives, judge, pattern):
     assert not life.succeeds("backup_info", verify="full")["valid"]
     assert rounds.warned(life.restore(judge, set="latest"), "repository_damaged", cause="newer_set_unusable")
     life.backup(mode="incremental")
-    assert life.succeeds("backup_info", verify="full")["valid"]
+    assert not rounds.warned(life.restore(judge, set="latest"), "repository_damaged")
+    # A lost set can be recovered, so it is reported until it expires.
+    assert life.succeeds("backup_info", verify="full")["valid"] == (pattern != "sets/*.json")
 
 
 def test_a_chain_without_its_manifest_does_not_pass_for_its_snapshot(lives, judge):

@@ -51,15 +51,16 @@ class AsOf:
 
 def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
     """The backups for a moment. Raises PathError if nothing reaches back to it."""
-    # A rebuilt set has backups that can reach the time, but it cannot say which streams existed.
-    later = [one for one in map(damage.rebuilt, sets) if one.finished_ns > in_ns(before)]
     chosen, missing = None, None
     try:
         chosen = choose(sets, path, before=before)
     except PathError as exc:
         missing = exc
-    found = backups_at(chosen, later, before)
     following = next((one for one in sets if one.finished_ns > in_ns(before)), chosen)
+    # A rebuilt set has usable backups, but it cannot say which streams existed. So it is never the chosen one.
+    start, end = (one.name if one else "" for one in (chosen, following))
+    later = [one for one in map(damage.rebuilt, sets) if one.finished_ns > in_ns(before) or start < one.name < end]
+    found = backups_at(chosen, later, before)
     if found is None or following is None:
         raise t.cast("PathError", missing)
     return found if found.later is chosen else dataclasses.replace(found, later=following)

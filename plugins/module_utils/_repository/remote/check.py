@@ -122,6 +122,8 @@ class StoreReader(RepositoryReader):
                     raise repository.with_last_good(exc, name) from None
                 if self._set_exists(name):
                     self._unusable(name, repository.with_last_good(exc, name).message)
+                elif trouble := next((one.trouble for one in self._heads if one.name == name), ""):
+                    self._unusable(name, trouble)
         return found + (self._earlier_chains(parts) if self._reads_history else [])
 
     @property

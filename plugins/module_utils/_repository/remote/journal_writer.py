@@ -25,6 +25,7 @@ from ..local.sets import BackupSet
 from ..manifest import FileDigest, Manifest
 from ..writer import Stop
 from . import layout
+from .commits import mark_committed
 from .inherited import Heir
 from .journal import Journal, marker_key, set_key
 from .marks import Mark, Turns
@@ -33,7 +34,6 @@ from .packs import put_numbered
 from .points import Points, is_due
 from .results import REFRESH
 from .sending import CopyOptions
-from .sets import note_newest
 from .writer import StoreWriter
 
 # A snapshot of up to so many bytes goes into the pack, until that has `_MOST_SNAPSHOTS` of them.
@@ -53,7 +53,7 @@ class JournalWriter(StoreWriter):
         self._unchanged = self._committed = False
         self._refresh_at = 0.0
         #: The point that the last turn has committed.
-        self._unnoted = ""
+        self._unmarked: layout.StoredSet | None = None
         #: The objects of their own that this turn has uploaded, and the bytes of snapshots that it has packed.
         self._sent: list[FileDigest] = []
         self._snapshots = 0
@@ -65,7 +65,7 @@ class JournalWriter(StoreWriter):
     @contextlib.contextmanager
     def turn(self, stop: Stop) -> t.Iterator[None]:
         recent = self._committed and time.monotonic() < self._refresh_at
-        self._unnoted = ""  # after a failure, the store may not respond
+        self._unmarked = None  # after a failure, the store may not respond
         # What a failed turn has uploaded can have been pruned since.
         self._unchanged = self._committed = bool(
             recent and not self._sent and self._points and self._points.is_current()
@@ -88,9 +88,9 @@ class JournalWriter(StoreWriter):
             yield
 
     def finish(self) -> None:
-        """End the run. Noting each point would cost a third write in every interval."""
-        if self._unnoted:
-            note_newest(self._store, self._account, self._unnoted)
+        """End the run. Marking each point would cost a third write in every interval."""
+        if self._unmarked:
+            mark_committed(self._store, self._account, self._unmarked)
 
     def _exclusions(self, stop: Stop) -> list[t.ContextManager[Mark | None]]:  # noqa: ARG002 - it does not wait
         return [self._turns.take()]
@@ -157,7 +157,7 @@ class JournalWriter(StoreWriter):
         about = self._commit_point(points, about, file, index, self._sent)
         self._move_outline(name, file)
         self._wrote(about, index)
-        self._unnoted = name
+        self._unmarked = about
 
     def _locks_are_due(self, points: Points, locks: Locks) -> bool:
         """Whether to prolong the locks of all data. That takes a request for each pack, so not every start does it."""

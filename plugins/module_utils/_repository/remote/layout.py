@@ -70,12 +70,13 @@ _HEAD = s.record(
     {"finished_at": s.moment, "complete": s.flag, "recipients": s.listed(s.text), "size": s.count},
     {"names": s.listed(s.text), "checked": s.moment, "timing": formats.TIMING},
 )
+COMMIT = re.compile(r"(\d{8}T\d{6}Z)\.(\d{8}T\d{6}Z)\.([0-9a-f]{16})")
 _OWN = re.compile(
     r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes|writes|follows)-[0-9a-f]+"
     r"|evidence/sets/\d{8}T\d{6}Z\.(pin|unpinned|verified|(held|lost|passed|damage)-[0-9a-f]+)"
-    r"|newest\.json|notes/(writable|[\w-]+\.json)"
+    r"|notes/(writable|[\w-]+\.json)"
     r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json|records(/[0-9a-f]{32}){2}"
-    rf"|sets/{MARKER.pattern}|merges/{merge_log.NAME.pattern}"
+    rf"|sets/{MARKER.pattern}|merges/{merge_log.NAME.pattern}|commits/{COMMIT.pattern}"
     rf"|journal/{ID}/sets/[0-9a-f]{{8}}/\d+/\d+|{packs.FOLDER}/{packs.NAME.pattern}"
 )
 
@@ -322,7 +323,11 @@ def remains_of(store: Store, account: str, name: str) -> StoredSet:
     journal = Catalog(store, account).journal_of(name)
     if journal and (entry := journal.last_intact()):
         return dataclasses.replace(point_of(journal, entry), name=name, truncated=True)
-    point = Point(journal, journal.end, journal.end) if journal else None
+    return unknown_set(name, Point(journal, journal.end, journal.end) if journal else None)
+
+
+def unknown_set(name: str, point: Point | None = None) -> StoredSet:
+    """A set of which only the name is left."""
     return StoredSet(name, format_time(in_ns(name)), False, (), NO_INDEX, (), point=point, partial=True)
 
 

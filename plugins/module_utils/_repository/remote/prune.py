@@ -29,6 +29,7 @@ from ..prune import Facts, Freed, Pin, Pruned, Retention
 from ..records import Records
 from . import layout
 from .coding import suffix
+from .commits import Commits
 from .evidence import FOLDER, HELD, PIN, REASONS, UNPINNED, VERIFIED, Labels, all_evidence, sha256, with_reason
 from .journal import set_key
 from .listing import StoredData
@@ -73,6 +74,17 @@ def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
         return {one.name: one for one in pool.map(read, layout.set_names(store, account)) if one is not None}
 
 
+def _with_lost(sets: t.Mapping[str, layout.StoredSet], commits: Commits) -> dict[str, layout.StoredSet]:
+    """Add the sets that have lost their objects. Their data stays until they expire, so that they can be recovered."""
+    found = dict(sets)
+    for name in commits.lost_sets(one.first for one in sets.values()) if sets else ():
+        newest = sets[max(sets)]  # what it protects must stay if a later set is lost
+        found.setdefault(
+            name, dataclasses.replace(layout.unknown_set(name), needs=newest.needs, merging=newest.merging)
+        )
+    return dict(sorted(found.items()))
+
+
 class StoreRetention(Retention):
     """For a prune, `store` must be brief: see `marks`. `records`: the encrypted ones.
 
@@ -98,7 +110,8 @@ class StoreRetention(Retention):
         with contextlib.nullcontext() if check else removing(store, account) as mark:
             # If no other run uses the data now, none begins until this one has ended. So no sets are added.
             self._alone = mark if mark and USES not in mark.renew() else None
-            sets = self._sets = read_sets(store, account)
+            listed, self._commits = read_sets(store, account), Commits(store, account)
+            sets = self._sets = _with_lost(listed, self._commits)
             labels, holdings = self._labels, self._holdings = Labels(store, account), StoredData(store, account)
             results = self._results = Results(labels, holdings)
             self._lost = _damaged(holdings, sets)
@@ -144,6 +157,8 @@ class StoreRetention(Retention):
 
     def remove(self, sets: t.Sequence[BackupSet]) -> Freed:
         store, account, kept = self._store, self._account, self._sets
+        outdated = self._commits.outdated({one.first for one in kept.values()}) if self._alone else []
+        self._delete(sorted({*outdated, *self._commits.keys_of({kept[one.name].first for one in sets})}))
         if sets:
             store.delete([set_key(account, kept[one.name].first) for one in sets])
         removed = [kept.pop(one.name) for one in sets]

@@ -26,6 +26,7 @@ from ..prune import Pin
 from ..repository import Findings, Part, Repository, Stop, never, store_errors
 from ..writer import SetWriter
 from . import layout
+from .commits import Commits
 from .evidence import Labels, all_evidence, with_reason
 from .history import History
 from .index import Files
@@ -40,7 +41,7 @@ from .records import LoadedRecords, PrivateRecords, PublicRecords
 from .results import Results
 from .safety import SafetyArea, StoredSafety, safety_prefixes
 from .sending import CopyOptions
-from .sets import Source, choose, lost_newest, newest_readable
+from .sets import Source, choose, newest_readable
 from .writer import StoreWriter
 
 # Seconds after which a continuous backup gives up an interval. The next one does its work.
@@ -166,7 +167,7 @@ class StoreRepository(Repository):
 
     def skipped(self, used: str, before: str = "") -> list[BackupSet]:
         if not before:
-            return lost_newest(self.store, self.account, used)
+            return Commits(self.store, self.account).lost_newest(used)
         # One damaged entry can make many points unusable.
         return [one for one in self._skipped if one.name > used][:1]
 

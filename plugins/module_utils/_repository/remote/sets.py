@@ -10,19 +10,15 @@ import contextlib
 import dataclasses
 import functools
 import hashlib
-import json
 import threading
 import typing as t
-import zlib
 from concurrent.futures import ThreadPoolExecutor
 
-from ..._base import shapes as s
 from ..._base.times import format_time
 from ..._snapshot.ranges import Ranges
 from ..._store.age import can_open, decrypted
 from ..._store.place import LOST, MissingObjectError, StoreError, ignoring
 from ..._store.store import DOCUMENT, Store, Stored
-from .. import formats
 from ..errors import PathError
 from ..local.directory import MANIFEST
 from ..local.set_file import SetFile, content_of, parse
@@ -30,14 +26,14 @@ from ..local.sets import LATEST, BackupSet, in_ns, is_set_name
 from ..manifest import FileDigest, Manifest
 from . import layout
 from .coding import damaged, decompressed, lacks
+from .commits import Commits, marker_prefix
 from .index import Index, parse_index, trimmed
-from .journal import Entry, Journal, members_checksum
+from .journal import Entry, Journal, members_checksum, set_key
 from .packs import NAME, Packed, Unpacked, numbered
 from .parallel import REQUESTS, read_each
 
 # The beginning of a set's object has the keys of its recipients in it. Some kinds have 2 KiB.
 _BEGINNING = 16 << 10
-_NEWEST = s.record({"newest": s.text, "crc32": s.count})
 
 
 def choose(store: Store, account: str, wanted: str) -> layout.StoredSet:
@@ -359,9 +355,20 @@ def set_heads(store: Store, account: str, catalog: layout.Catalog | None = None)
                 raise
             return unreadable(name, exc)
 
+    def missing(name: str) -> layout.SetHead:
+        text = (
+            f"{store.place}: {set_key(account, name)} was deleted, but not by a prune. Recover an earlier version of "
+            f"it, or repair an off-site copy with sets: all. To accept the loss, delete the objects "
+            f"{marker_prefix(account, name)}*."
+        )
+        return unreadable(name, StoreError(text, error="backup_invalid"))
+
     with ThreadPoolExecutor(REQUESTS) as pool:
         heads = [*pool.map(head, (one for one in catalog.objects.items() if one[0] not in journals))]
         heads += [one for some in pool.map(points, journals.values()) for one in some]
+    # `latest` passes over a lost newest set, with a warning.
+    newest = max((one.name for one in heads if one), default="")
+    heads += (missing(one) for one in Commits(store, account).lost_sets((*catalog.objects, *journals)) if one < newest)
     return sorted(filter(None, heads), key=lambda one: one.name)
 
 
@@ -375,32 +382,3 @@ def newest_readable(store: Store, account: str) -> layout.StoredSet | None:
             if exc.error not in LOST or name == names[0]:
                 raise
     return None
-
-
-# ------------------------------------------------------------
-# Without its object, the newest set looks as if it had never been committed. So a run notes its name afterwards.
-
-
-def _newest_key(account: str) -> str:
-    return f"{account}/newest.json"
-
-
-def note_newest(store: Store, account: str, name: str) -> None:
-    """Note the set that a run has committed last. An outdated note does no harm, so this may fail."""
-    content = json.dumps(s.stamped({"newest": name, "crc32": zlib.crc32(name.encode())})).encode()
-    with contextlib.suppress(StoreError):
-        store.put(_newest_key(account), [content], len(content))
-
-
-def lost_newest(store: Store, account: str, used: str) -> list[BackupSet]:
-    """The newest set, if it is later than the set `used` and gone. No prune deletes it. Raises StoreError."""
-    with ignoring(*LOST, "store_denied", "store_archived"), contextlib.suppress(ValueError):
-        note = formats.read(store.read(_newest_key(account)), _NEWEST)
-        name = note["newest"]
-        is_later = note["crc32"] == zlib.crc32(name.encode()) and is_set_name(name) and name > used
-        # Another run can have added it since the caller's listing.
-        if is_later and name > max(layout.set_names(store, account), default=""):
-            return [
-                BackupSet(name, f"{store.place}/{account}/{name}", trouble="its object or journal entry is missing")
-            ]
-    return []

@@ -28,6 +28,7 @@ from ..local.sets import is_set_name, newest, set_name
 from ..repository import Repository
 from ..selection import Shard
 from . import layout
+from .commits import mark_committed
 from .evidence import keep_sets, save_evidence
 from .inherited import Heir, last_sets
 from .last_copy import remember, remember_newest
@@ -36,7 +37,6 @@ from .ownership import readable_set, require_own
 from .repository import StoreRepository
 from .results import distrust_damaged
 from .sending import CopyOptions, lock_set, publish
-from .sets import note_newest
 from .upload import Upload, require_elsewhere
 
 # `set`: the text of the object that the part would have if it were a set.
@@ -187,7 +187,7 @@ def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOp
             whole = dataclasses.replace(whole, name=set_name(datetime.datetime.now(datetime.timezone.utc), names))
         # Another host can have just done the same.
         publish(store, account, whole, replace=False)
-        note_newest(store, account, whole.name)
+        mark_committed(store, account, whole)
     if options.locks is not None:
         lock_set(store, account, whole, options.locks)
     return []

@@ -24,6 +24,7 @@ from ..repository import Repository
 from ..selection import Shard
 from ..transfer import Transfer
 from . import layout
+from .commits import mark_committed
 from .evidence import keep_sets, save_evidence
 from .inherited import Heir, last_sets
 from .journal import set_key
@@ -34,7 +35,6 @@ from .ownership import other_repository, readable_set, require_other_account, re
 from .repository import StoreRepository
 from .results import distrust_damaged
 from .sending import CopyOptions, described, lock_set, never_locked, publish, store_data
-from .sets import note_newest
 
 # An archive that follows the account removes only new sets. Each set that is held is an open file.
 _HELD = 100
@@ -174,8 +174,6 @@ class SetUpload(Upload):
             self._copy_chosen()
         sent = [one.name for one in self.copied if not one.failure]
         self.there = sorted({*self.there, *sent})
-        if sent and not self._check:
-            note_newest(store, account, self.there[-1])
         own = [one for one in self._whole if one.name in self.there]
         # Until this host has a set of its own there, the next run must take the place over again.
         if not self._check and (self._whole or not self._inherits):
@@ -253,6 +251,7 @@ class SetUpload(Upload):
             raise other_repository(self._path, self._store, about.name)
         if self._options.locks is not None:
             lock_set(self._store, self._account, about, self._options.locks)
+        mark_committed(self._store, self._account, about)
 
 
 def _not_here(store: Store, path: str, name: str) -> InvalidBackupError:

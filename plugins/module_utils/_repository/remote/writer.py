@@ -33,6 +33,7 @@ from ..writer import Claim, Inherited, SetWriter, Stop
 from . import layout
 from .batch import Batch
 from .coding import compressed
+from .commits import Commits, mark_committed
 from .evidence import VERIFIED, Labels, keep_sets
 from .index import Files, Index, index_bytes, packed_bytes
 from .inherited import CLOSED, Heir
@@ -47,7 +48,7 @@ from .previous import StoredBackups
 from .records import rekey_records
 from .results import recorded_damage
 from .sending import CopyOptions, lock, lock_packs, never_locked, publish, send, store_data
-from .sets import Source, note_newest
+from .sets import Source
 
 
 class StoreWriter(SetWriter):
@@ -153,6 +154,10 @@ class StoreWriter(SetWriter):
         store, account, path = self._store, self._account, self._outlines.path
         catalog = layout.Catalog(store, account)
         self._sets = {name: BackupSet(name, os.path.join(path, name)) for name in catalog.names()}
+        for lost in Commits(store, account).lost_newest(max(self._sets)) if self._sets else ():
+            self._sets[lost.name] = lost
+            text = f"Backup set {lost.name} cannot be restored: {lost.trouble}."
+            self._notes.append(Note("repository_damaged", text, cause="set_unusable"))
         self._holdings = StoredData(store, account, at_once=True)
         if not self._copies.check:
             self._repair(catalog)
@@ -346,7 +351,7 @@ class StoreWriter(SetWriter):
                     error="store_other_repository",
                 )
             self._lock([about.key(account)])
-        note_newest(store, account, name)
+        mark_committed(store, account, about)
         self._wrote(about, index)
         if {one.verified for one in self.previous.manifests.values()} == {"full"}:
             Labels(store, account).write(f"{name}.{VERIFIED}")
