@@ -92,3 +92,24 @@ def test_object_lock_and_versions_on_seaweedfs(jobs):
             assert client.get_object_retention(Bucket="locked", Key=one["Key"])["Retention"]["Mode"] == "GOVERNANCE"
             client.put_object(Bucket="locked", Key=one["Key"], Body=b"overwritten")
         jobs.restores(as_of=intact)
+
+
+def test_minio_has_locked_all_data_when_a_commit_arrives(jobs):
+    """So no kill can leave a committed pack unlocked."""
+    modes = []
+
+    def rule(request):
+        if request.is_conditional and re.search("/journal/.*/sets/", request.path):
+            keys = [one["Key"] for one in client.list_objects_v2(Bucket="locked")["Contents"] if "/data/" in one["Key"]]
+            modes.append([client.head_object(Bucket="locked", Key=key).get("ObjectLockMode") for key in keys])
+        return request.forward()
+
+    with ObjectStore() as store, StoreProxy(store, rule) as proxy:
+        (client := store.client()).create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+        jobs.where.update(path="s3://locked/APP", store=proxy.options)
+        run = jobs.start(lock_days=1)
+        for _interval in range(2):
+            jobs.settle()
+            publish(jobs.server, "ORDERS.a", b"3")
+        ended(run)
+    assert ({mode for each in modes for mode in each}, len(modes[-1]) >= 3) == ({"GOVERNANCE"}, True)
