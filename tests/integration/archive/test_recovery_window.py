@@ -105,6 +105,20 @@ def test_a_nightly_prune_keeps_the_continuous_history_of_the_window(host):
     assert done["recovery_point"] == host.restorable()["gaps"][0]["from"]
 
 
+def test_an_off_site_copy_learns_for_how_long_a_lost_stream_was_idle(make_server, tmp_path):
+    host, dest = Host(make_server(), str(tmp_path / "local/APP")), f"file://{tmp_path}"
+    rounds.create_streams(host.server, ["ORDERS", "OTHER"])
+    host.write(2)
+    host.interval()
+    host.run("backup_copy", dest=dest)
+    point = host.write(0)
+    host.interval()
+    rounds.ask_many(host.server, [("STREAM.DELETE.ORDERS", None)])
+    host.nightly()
+    assert [host.run("backup_copy", dest=dest)["changed"] for _run in range(2)] == [True, False]
+    host.restores_exactly([point], path=f"{dest}/APP")
+
+
 def test_an_off_site_copy_keeps_the_window_too(make_server, tmp_path):
     host, dest = Host(make_server(), str(tmp_path / "APP")), f"file://{tmp_path}/copy"
     (tmp_path / "copy").mkdir()

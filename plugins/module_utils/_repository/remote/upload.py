@@ -17,7 +17,7 @@ from ..._store.store import Store
 from ..content import Reader
 from ..errors import InvalidBackupError
 from ..local.set_file import set_path
-from ..local.sets import BackupSet, refuse_newer_set, sets_of
+from ..local.sets import BackupSet, in_ns, refuse_newer_set, sets_of
 from ..manifest import load_manifest
 from ..prune import Pin
 from ..repository import Repository
@@ -152,6 +152,7 @@ class SetUpload(Upload):
             self._heir.require_streams(store, self._inherited, whole[-1])
         new = sets_to_copy(whole, there, every=every)
         stale = {*lost, *(asked if options.resend else self._for_others(whole))}
+        stale.update(one.name for one in whole if new and one.name in there[-1:] and self._was_extended(one, new[0]))
         if there and there[-1] not in stale and not self._prolong(there[-1], always=not new):
             stale.add(there[-1])
         # A killed run can also have published an older set last.
@@ -193,6 +194,14 @@ class SetUpload(Upload):
         """The newest set, if the present recipients cannot open it. Without recipients, none is decrypted."""
         about, recipients = self._seen.get(whole[-1].name) if whole else None, self._options.recipients
         return [about.name] if about and recipients and about.key_digest != self._options.key_digest else []
+
+    def _was_extended(self, one: BackupSet, following: BackupSet) -> bool:
+        """Idle intervals extend a set after its upload. The next set repeats that, except for a lost stream."""
+        copy, about = self._seen.get(one.name), one.about
+        if not (copy and about and following.about and copy.key_digest == self._options.key_digest):
+            return False
+        idle = about.timing.continuous_at and about.checked and in_ns(about.checked) > one.finished_ns
+        return bool(idle) and any(one.name in lost.sets for lost in following.about.vanished.values())
 
     def _has_all(self, one: BackupSet) -> bool:
         """Whether a set here may replace the one of its name there. One that is not complete can be a fetched part."""
