@@ -150,7 +150,10 @@ class Auditor:
         written, kinds = self.storage.written(), dict[str, list[str]]()
         for key in sorted(written, key=lambda key: -written[key]):
             kind = re.sub(r"[^/.]*[0-9A-Z][^/.]*|\.age", "", key).rstrip(".")
-            kinds.setdefault("locks" if key.startswith("at-work/") else kind, []).append(key)
+            # The seeds of the planted bugs rely on the alphabetical order of the kinds.
+            kinds.setdefault({"at-work": "locks", "commits": "markers"}.get(key.partition("/")[0], kind), []).append(
+                key
+            )
         keys = kinds[sorted(kinds)[int(chance.random() * len(kinds))]]
         key = keys[int(chance.random() ** 3 * len(keys))]
         return key, int(written[key] * 1e9)
