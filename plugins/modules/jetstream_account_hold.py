@@ -17,11 +17,13 @@ description:
   - Run it immediately before M(natsops.jetstream.jetstream_peer_remove). After the peer removal, the cluster
     recreates these streams empty. Without a hold, they accept messages from sequence 1, and replacing them with a
     backup would lose those messages.
-  - The module removes the subjects from each affected stream that has a backup. Publishers continue to receive
+  - The module removes the subjects and sources from each affected stream that has a backup. Publishers receive
     errors until M(natsops.jetstream.jetstream_account_recover) restores the streams and their subjects.
   - A few minutes after a server is lost, the cluster can no longer update that server's streams. The module then
     deletes them and recreates them empty, with publishers blocked. B(This abandons their data on the dead server's
     disk.) Streams to which O(placement) applies are recreated in the same way.
+  - Changes since the backup are kept. After a crash, the cluster hides the configuration of the server's streams for
+    up to 4 minutes. If it differs from the last known one, the module waits, except in check mode.
   - Before deleting a stream, the module confirms that it can be recreated. The reachable servers must satisfy its
     placement, and the account limits must allow it. The module also creates and deletes a probe stream with the
     same configuration. If a check fails, it leaves the stream unchanged and returns the reason.
@@ -46,6 +48,14 @@ options:
     description:
       - New placement for streams whose current placement matches no reachable server. Other streams keep their
         placement.
+  last_picture:
+    description:
+      - Path to the saved cluster state, an earlier result of M(natsops.jetstream.jetstream_cluster_info). Can also be
+        the URL of a remote repository in which the C(assess) runbook has saved it.
+      - If it is newer than the backup, it supplies the positions of consumers created since the backup, and the
+        configurations that the cluster does not list.
+    type: path
+    version_added: 1.3.0
   temp_path:
     description:
       - Directory for manifests downloaded from an object store.
@@ -119,6 +129,15 @@ streams:
     status:
       description: V(held) or V(failed). In check mode, V(would_hold) replaces V(held).
       type: str
+    changes:
+      description: Changes to the configuration and the consumers since the backup. The recovery keeps them.
+      type: list
+      elements: str
+      version_added: 1.3.0
+    changes_complete:
+      description: False if the cluster does not list the stream's configuration yet, so there may be more changes.
+      type: bool
+      version_added: 1.3.0
     reason:
       description: Why the hold failed, or why the stream must be deleted.
       type: str

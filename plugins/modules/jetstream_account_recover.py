@@ -15,6 +15,9 @@ description:
   - Recovers the streams and consumers that existed only on a lost server. The cluster recreates them under the same
     names, but empty. The module detects them, replaces the streams with their backups, and moves the consumers to
     their backed-up positions.
+  - Only messages and positions come from the backup. The stream keeps its newest configuration and consumers. A
+    consumer created since the backup starts at its position in O(last_picture), or according to its deliver policy.
+    A warning counts the backed-up messages that a lowered limit drops.
   - A stream is replaced only if two conditions confirm that the cluster recreated it. Its creation time must match
     the backup manifest, and its last sequence must be 0 although the backup contains messages.
   - All other streams are left unchanged. The result lists any recreated stream that has already accepted new
@@ -52,6 +55,14 @@ options:
         their placement.
       - If all servers that hosted such a stream are lost, the module deletes the stream first. Without this option,
         it leaves the stream unchanged and fails.
+  last_picture:
+    description:
+      - Path to the saved cluster state, an earlier result of M(natsops.jetstream.jetstream_cluster_info). Can also be
+        the URL of a remote repository in which the C(assess) runbook has saved it.
+      - If it is newer than the backup, it supplies the positions of consumers created since the backup, and the
+        configurations that the cluster does not list.
+    type: path
+    version_added: 1.3.0
   temp_path:
     description:
       - Directory for downloads from an object store. It holds a few streams at a time.
@@ -130,6 +141,11 @@ streams:
     live_seq:
       description: Last sequence number in the live stream before the restore.
       type: int
+    changes:
+      description: Changes to the configuration and the consumers since the backup. The recovery keeps them.
+      type: list
+      elements: str
+      version_added: 1.3.0
     reason:
       description: Why the stream was left unchanged, or why its recovery failed.
       type: str

@@ -17,7 +17,7 @@ from .._restore.recover.newest import Newest, manifests
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 from .shared import sentences
-from .shared.recover import COMMON, placement_of, with_backups
+from .shared.recover import COMMON, placement_of, saved_definitions, with_backups
 
 HOLD = ArgumentSpec(dict(COMMON))
 
@@ -31,13 +31,16 @@ async def _hold(context: Context, session: Session, backup: Newest, record: Reco
     path, account, placement = backup.path, session.account, placement_of(context.params)
     address = record.repository.address_of(path)
     known, without = manifests(path, address, backup.selector.streams)
-    results = await session.run(lambda js: hold(js, path, known, record, placement, check=context.check_mode))
+    saved = await saved_definitions(context, account)
+    results = await session.run(
+        lambda js: hold(js, path, known, record, placement, saved=saved, check=context.check_mode)
+    )
     warnings = tuple(_warning(one) for one in results if one.deleted or one.status == "failed")
     streams = [_held(one) for one in results]
     return Outcome(
         any(one.changed for one in results),
         {"path": address, "account": account, "streams": streams},
-        warnings=(*backup.warnings, *warnings, *without),
+        warnings=(*backup.warnings, *warnings, *(note for one in results for note in one.warnings), *without),
         sentence=sentences.hold_sentence(streams),
     )
 
@@ -51,5 +54,5 @@ def _warning(one: Held) -> Note:
 
 def _held(one: Held) -> Json:
     values = dataclasses.asdict(one)
-    del values["changed"]
+    del values["changed"], values["warnings"]
     return values

@@ -20,7 +20,7 @@ from .._restore.recover.recovery import Recovered, Recovery
 from .argspec import ArgumentSpec, positive
 from .module import Context, Outcome
 from .shared import sentences
-from .shared.recover import COMMON, placement_of, with_backups
+from .shared.recover import COMMON, placement_of, saved_definitions, with_backups
 
 RECOVER = ArgumentSpec({**COMMON, "wait_timeout": {"type": "float", "default": 60.0}})
 
@@ -36,8 +36,9 @@ async def _recover(context: Context, session: Session, backup: Newest, record: R
     address = record.repository.address_of(path)
     known, without = manifests(path, address, backup.selector.streams)
     older, temp_path = backup.before_losses(), context.params["temp_path"] or ""
+    saved = await saved_definitions(context, account)
     recovery = Recovery(
-        session, path, known, record, placement, older=older, check=context.check_mode, temp_path=temp_path
+        session, path, known, record, placement, older=older, saved=saved, check=context.check_mode, temp_path=temp_path
     )
     streams, consumers = await recovery.run(context.params["wait_timeout"])
     acts = {"restored", "would_restore", "released", "moved", "would_move"}

@@ -280,6 +280,11 @@ class Line:
         return 16
 
     @property
+    def keeps_creation_time(self) -> bool:
+        """A clustered stream keeps its creation time when an application declares it again."""
+        return self.version >= (2, 14, 10) or (2, 12, 15) <= self.version < (2, 13, 0)
+
+    @property
     def restore_fails_healthz(self) -> bool:
         """After the restore of a replicated stream, one server fails /healthz until it restarts (nats-server 7019)."""
         return self.version < (2, 11, 6)

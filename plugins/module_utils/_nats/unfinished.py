@@ -17,6 +17,8 @@ from .subjects import Fence
 
 #: Keeps publishers out of a stream whose only replica was lost, until it is restored.
 HOLD = Fence("natsops.held", "$NATSOPS.HELD")
+#: Beside that fence: the sources that it has suspended.
+HELD_SOURCES = Fence("natsops.held_sources", HOLD.prefix)
 #: Keeps publishers out between the safety backup of a stream and its deletion.
 REPLACING = Fence("natsops.replacing", HOLD.prefix)
 #: Beside that fence: the name of the backup set that is being merged, and since when.
@@ -53,6 +55,13 @@ def unfenced(config: Json) -> Json:
     return with_own_subjects(config) or config
 
 
+def without_hold(config: Json, subjects: list[str]) -> Json:
+    """The configuration of a held stream with its own subjects and sources."""
+    if isinstance(taken := HELD_SOURCES.note(config), dict):
+        config = HELD_SOURCES.lift({**config, **taken})
+    return HOLD.lift(config, subjects=subjects)
+
+
 def accepts_publishers(config: Json) -> bool:
     """Whether applications can publish to a stream: it has subjects other than that of a fence, and is not sealed."""
     return not config.get("sealed") and any(not one.startswith("$NATSOPS.") for one in config.get("subjects") or ())
@@ -68,7 +77,7 @@ def application_config(config: Json) -> Json:
     # In the reverse of the order in which they can pile up.
     config = unfenced(config)
     if isinstance(subjects := HOLD.note(config), list):
-        config = HOLD.lift(config, subjects=subjects)
+        config = without_hold(config, subjects)
     return _without_markers(unfenced_config(config))
 
 

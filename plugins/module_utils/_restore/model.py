@@ -64,6 +64,8 @@ class RestoreOptions:
     #: Accounts and streams whose orphaned replicas the restore of another stream may destroy.
     accept_loss_of: tuple[str, ...] = ()
     edit: t.Callable[[Snapshot], Snapshot] | None = None
+    #: Gives the backup other consumers (see `Backup.redefined`). The snapshot needs no rewrite for that.
+    redefine: t.Callable[[Backup], Backup] | None = None
     redeliver: bool = False
     allow_data_loss: bool = False
     #: The format in which the snapshot is written again, because it does not fit the limits as it is.

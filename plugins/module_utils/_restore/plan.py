@@ -127,7 +127,8 @@ async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
     config = wanted_config(job.backup, options)
     check_stream_name(config["name"])
     checks.check_shape(config)
-    backup, fitted = with_fitting_replicas(job.backup, config, tiers_of(job.target.account))
+    backup = options.redefine(job.backup) if options.redefine else job.backup
+    backup, fitted = with_fitting_replicas(backup, config, tiers_of(job.target.account))
     config, notes = checks.supported_config(config, backup.consumers, js, options.drop_unsupported)
     config, relaxed = await possible_config(js, config, job.target.streams)
     notes = [*warnings_of(backup), *notes, *(relaxed_warning(job.name, field) for field in relaxed)]

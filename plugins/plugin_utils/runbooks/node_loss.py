@@ -118,13 +118,13 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if state == "dead":
         if "removal" in facts and not lost:
             facts["evacuation"] = ask(PEER_EVACUATE, {"peer": server, **sources}, check=True)
-        facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, check=True)
+        facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, check=True, last_picture=picture)
         if _evacuates(facts):
             facts["starts"] = previews(supervisor, "start", facts["cluster"], [server])
         else:
             facts["fences"] = previews(supervisor, "stop", facts["cluster"], [server])
     elif state != "refused":
-        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True)
+        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True, last_picture=picture)
     if _holdings(facts):
         facts["backups"] = stored_backups(ask, own)
     if state == "removed":
@@ -344,6 +344,8 @@ def _plan_without_disk(decision: Decision, facts: Facts, first: list[Step], step
     for one in streams:
         effect = _fate(one, facts)
         plan.append({"step": "restore", "object": one["name"], "reason": f"stored only on {server}", "effect": effect})
+        key = (one["account"], one["stream"])
+        plan += loss.kept_changes(key, backed.get(key, {}))
     whole = {(one["account"], one["stream"]) for one in streams}
     for one in decision["held"]:
         if one.get("consumer") and (one["account"], one["stream"]) not in whole:
@@ -357,8 +359,9 @@ def _plan_without_disk(decision: Decision, facts: Facts, first: list[Step], step
     decision["plan"] = plan
     decision["streams"] = {}
     given = {one["account"]: one.get("item") or one["account"] for one in loss.recoveries(facts, "previews_held")}
-    for account, name in backed:
-        if (account, name) in whole:
+    # The preview cannot always see that a stream has had only one replica since its backup.
+    for account, name in sorted({*backed, *(stored.keys() - only_older(facts).keys())} & whole):
+        if account in given:
             decision["streams"].setdefault(given[account], []).append(name)
 
 

@@ -19,6 +19,7 @@ from .shared import cluster, comparison, drafts, fence, loss, pods, routes, verd
 from .shared.facts import BaseDecision, Output, Preview
 from .shared.loss import LossFacts
 from .shared.modules import (
+    ACCOUNT_HOLD,
     ACCOUNT_RECOVER,
     CLUSTER_INFO,
     META_RESCUE,
@@ -141,8 +142,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         "place": own["repository"] if place else None,
         "accept_stale": own["accept_stale"],
     }
+    saved = facts["last_picture"] = comparison.picture_of(ask, own)
     if meta.get("has_quorum") and meta.get("leader"):
-        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True)
+        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True, last_picture=saved)
         if not all(one["alive"] for one in meta["members"]):
             # With the sources of the removal, so that both find the same losses.
             sources = {"accounts": own["accounts"], "last_picture": own["last_picture"] or None, **login}
@@ -156,7 +158,12 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             facts["starts"] = previews(supervisor, "start", picture, off)
         else:
             facts["fences"] = previews(supervisor, "stop", picture, off)
-    return decide(facts)
+    decision = decide(facts)
+    if decision["action"] == "remove":
+        facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, check=True, last_picture=saved)
+        for key, one in loss.by_stream(loss.recoveries(facts, "previews_held")).items():
+            decision["plan"] += loss.kept_changes(key, one)
+    return decision
 
 
 def decide(facts: Facts) -> Decision:

@@ -9,6 +9,7 @@
   natsops.jetstream.jetstream_account_hold:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     streams: "{{ __common_plan.decision.streams[item] }}"
+    last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     placement: "{{ node_loss_placement or omit }}"
     store: "{{ node_loss_store or omit }}"
     identity_file: "{{ node_loss_identity_file or omit }}"

@@ -2,6 +2,7 @@
 - name: Restore the streams that were recreated empty
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
+    last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     placement: "{{ node_loss_placement or omit }}"
     store: "{{ node_loss_store or omit }}"
     identity_file: "{{ node_loss_identity_file or omit }}"

@@ -21,6 +21,7 @@
 - name: Block publishers on streams that need a restore
   natsops.jetstream.jetstream_account_hold:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
+    last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     placement: "{{ quorum_loss_placement or omit }}"
     store: "{{ quorum_loss_store or omit }}"
     identity_file: "{{ quorum_loss_identity_file or omit }}"

@@ -11,6 +11,7 @@ import typing as t
 from ..._base.lookup import is_dir
 from ..._base.paths import is_address
 from ..._base.threads import in_thread
+from ..._nats.definition import Definition
 from ..._nats.model import Json
 from ..._nats.session import Session
 from ..._repository.local import sets
@@ -30,11 +31,13 @@ from ..._repository.repository import Repository
 from ..._restore.recover.newest import Newest, newest, require_backups
 from ..argspec import OPENS, PLACEMENT, PROGRESS, named
 from ..module import Context, Outcome
+from .inventory import read_last_picture
 from .restore_source import restoring
 
 COMMON: dict[str, t.Any] = {
     **PROGRESS,
     **OPENS,
+    "last_picture": {"type": "path"},
     "temp_path": {"type": "path"},
     "path": {"type": "path", "required": True},
     "streams": {"type": "list", "elements": "str", "default": ["*"]},
@@ -69,6 +72,15 @@ def _repository(path: str) -> tuple[str, str]:
     if not is_dir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
         raise wrong_path_error(path, (STREAMS, SETS), "an account backup")
     return base_of(path), "" if sets.newest(sets.listed_sets(path)) else path
+
+
+async def saved_definitions(context: Context, account: str) -> dict[str, Definition]:
+    """The streams of an account in `last_picture`. Raises LastPictureError."""
+    last = await in_thread(lambda _stop: read_last_picture(context))
+    if last is None:
+        return {}
+    name = last.account_ids.get(account, account)
+    return {stream: one for (owner, stream), one in last.definitions.items() if owner == name}
 
 
 def placement_of(params: t.Mapping[str, t.Any]) -> Json | None:

@@ -235,7 +235,8 @@ class _Context:
         delivered = {peer: view.delivered for peer, view in views.items()}
         group, source = self.group({peer: (view.replicas, view.group) for peer, view in views.items()}, delivered)
         best = views[source]
-        return Consumer(account, stream, best.name, best.durable, group, best.delivered, best.ack_floor, best.declared)
+        details = best.delivered, best.ack_floor, best.declared, best.config, best.created
+        return Consumer(account, stream, best.name, best.durable, group, *details)
 
 
 # ------------------------------------------------------------

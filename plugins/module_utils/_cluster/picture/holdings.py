@@ -12,7 +12,11 @@ import typing as t
 
 from ..._base import shapes
 from ..._base.shapes import parse_json, too_new
-from ..._snapshot.states import State
+from ..._base.times import SECOND
+from ..._nats.definition import ConsumerDefinition, Definition
+from ..._nats.stream_shapes import wrong_in_config, wrong_in_consumer
+from ..._nats.unfinished import application_consumer, fence_of
+from ..._snapshot.states import State, time_ns
 from ..errors import LastPictureError
 from .model import Picture, key_of, of_entry
 
@@ -125,6 +129,7 @@ class LastPicture:
     states: tuple[State, ...] = ()
     without_backups: bool = False
     account_ids: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+    definitions: t.Mapping[tuple[str, str], Definition] = dataclasses.field(default_factory=dict)
 
     @classmethod
     def parse(cls, text: str, path: str) -> LastPicture:
@@ -159,9 +164,36 @@ class LastPicture:
             accounts = frozenset(raw.get("accounts") or ())
             states = tuple(of_entry(one) for one in raw["streams"])
             alone, ids = bool(raw.get("without_backups")), dict(raw.get("account_ids") or {})
-            return cls(float(raw["taken"]), listed, accounts, copies, frozenset(ephemeral), states, alone, ids)
+            taken, defined = float(raw["taken"]), definitions_in(raw)
+            return cls(taken, listed, accounts, copies, frozenset(ephemeral), states, alone, ids, defined)
         except (ValueError, KeyError, TypeError) as exc:
             raise LastPictureError(f"{problem} ({type(exc).__name__}: {exc}).") from None
+
+
+def definitions_in(state: t.Mapping[str, t.Any]) -> dict[tuple[str, str], Definition]:
+    """The streams of a saved cluster state, by account and name. Before 1.3.0 it had none. Raises ValueError."""
+    found = {}
+    for stream in state.get("streams") or ():
+        config, key = stream.get("config"), (stream["account"], stream["stream"])
+        if not config:
+            continue
+        durable = [one for one in stream["consumers"] if one.get("config")]
+        for one, check in [(stream, wrong_in_config), *((one, wrong_in_consumer) for one in durable)]:
+            shapes.mapping(one["config"], f"config of {key[1]}")
+            if wrong := check(one["config"]):
+                raise ValueError(f"config of {key[1]}: {wrong}")
+        consumers = {
+            one["consumer"]: ConsumerDefinition(
+                application_consumer(one["config"]), time_ns(one.get("created")), int(one.get("ack_floor") or 0)
+            )
+            for one in durable
+            if not one["config"].get("sourcing")
+        }
+        # During a repair or a restore, a stream can lack consumers and have relaxed limits.
+        if fence_of(config) not in ("hold", "restore"):
+            times = time_ns(stream.get("created")), int(state["taken"] * SECOND)
+            found[key] = Definition({**config, "name": key[1]}, consumers, *times)
+    return found
 
 
 def live_keys(picture: Picture) -> set[HeldKey]:

@@ -11,7 +11,7 @@ import re
 import typing as t
 
 from ..._nats.release_lines import WAITING_FOR_CONSUMER, ServerText
-from ..._snapshot.states import State, Traits, time_ns
+from ..._snapshot.states import State, Traits, time_ns, traits_of
 from ..quorum import Group, Meta
 from .views import BaseStream, Json, StreamView
 
@@ -138,6 +138,8 @@ class Consumer:
     delivered: int = 0
     ack_floor: int = 0
     declared: int = 0
+    config: Json | None = None
+    created: str = ""
 
     kind: t.ClassVar[str] = "consumer"
 
@@ -211,6 +213,7 @@ def of_live(stream: Stream | StreamView) -> State:
 
 def of_entry(stream: t.Mapping[str, t.Any]) -> State:
     """How far a stream was, from its entry in a result of jetstream_cluster_info."""
+    traits = traits_of(stream["config"]) if stream.get("config") else Traits()
     return State(
         stream["account"],
         stream["stream"],
@@ -223,5 +226,5 @@ def of_entry(stream: t.Mapping[str, t.Any]) -> State:
             one["consumer"]: int(one.get("ack_floor") or 0) for one in stream["consumers"] if one.get("durable", True)
         },
         created=time_ns(stream.get("created")),
-        traits=Traits(time_ns(stream.get("merged_at"))),
+        traits=traits._replace(merged=time_ns(stream.get("merged_at"))),
     )

@@ -103,6 +103,7 @@ def _consumer(picture: Picture, consumer: Consumer) -> Json:
         "durable": consumer.durable,
         "delivered": consumer.delivered,
         "ack_floor": consumer.ack_floor,
+        **({"config": consumer.config, "created": consumer.created} if consumer.config else {}),
         **_group(picture, consumer.group),
     }
 
@@ -129,6 +130,7 @@ def _stream(picture: Picture, stream: Stream) -> Json:
         "first_ts": stream.first_ts,
         "last_ts": stream.last_ts,
         "created": stream.created,
+        **({"config": stream.config} if stream.config else {}),
         **({"merged_at": format_ns(stream.traits.merged)} if stream.traits.merged else {}),
         **_with_counts(_group(picture, stream.group), stream),
         "consumers": [_consumer(picture, consumer) for consumer in stream.consumers],

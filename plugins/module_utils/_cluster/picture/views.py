@@ -30,6 +30,9 @@ class ConsumerView(t.NamedTuple):
     delivered: int
     ack_floor: int
     declared: int = 0
+    #: Only of a durable consumer.
+    config: Json | None = None
+    created: str = ""
 
 
 class SilentOrigin(t.NamedTuple):
@@ -68,6 +71,7 @@ class BaseStream(t.Generic[GroupT, ConsumerT]):
     declared: int = 0
     traits: Traits = Traits()  # noqa: RUF009  it cannot change
     silent_origins: tuple[SilentOrigin, ...] = ()
+    config: Json = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -117,6 +121,8 @@ def _consumer_view(raw: Json, stream: Json) -> ConsumerView:
         int((raw.get("delivered") or {}).get("stream_seq") or 0),
         int((raw.get("ack_floor") or {}).get("stream_seq") or 0),
         _declared(config),
+        config if durable else None,
+        raw.get("created") or "",
     )
 
 
@@ -153,6 +159,7 @@ def stream_view(account: str, raw: Json) -> StreamView:
         raft_group=str(raw.get("stream_raft_group") or ""),
         traits=traits_of(config),
         silent_origins=tuple(_silent_origins(raw)),
+        config=config,
     )
 
 

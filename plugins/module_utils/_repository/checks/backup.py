@@ -106,6 +106,8 @@ class Backup:
     origin: str = ""
     #: The fence that the stream had (see `fence_of`). `config` and `consumers` are without it.
     fence: str = ""
+    #: `fitted` also decides which consumers of the snapshot are restored, and with which configurations.
+    redefined: bool = False
 
     @property
     def address(self) -> str:

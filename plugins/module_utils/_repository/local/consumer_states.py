@@ -19,7 +19,9 @@ import typing as t
 from ..._base.text import listing
 from ..._nats.account_limits import replicas_of
 from ..._nats.model import Json, StoredMessage, is_queue
+from ..._nats.normal import consumer_changes
 from ..._nats.subjects import takes
+from ..._nats.unfinished import application_consumer
 from ..._snapshot.reader import Consumer, Snapshot
 from ..._snapshot.states import time_ns
 from ..checks.compare import keeps_position, may_give_up
@@ -40,7 +42,7 @@ def is_incomplete(backup: Backup) -> bool:
     """Whether a consumer may need another state than it has in the archive. If not, nobody has to read that."""
     releases = is_queue(backup.config)
     first = backup.state.first_seq
-    return any(
+    return backup.redefined or any(
         (releases and may_give_up(one))
         or _may_hide_start(one)
         or _before_start(one.config) > backup.state.last_seq
@@ -127,7 +129,7 @@ def completed(
     merged = merged and not from_moment
     inside = [
         _Candidate(one, records.pop(one.name, None), whole=whole or bool(one.state.get("pending")), merged=merged)
-        for one in snapshot.consumers
+        for one in (_redefined(snapshot, records) if backup.redefined else snapshot.consumers)
     ]
     outside = [
         _Candidate(Consumer(one.name, one.config, _standing(one.ack_floor)), one, whole=False, merged=False)
@@ -143,10 +145,21 @@ def completed(
     return tuple(one.result() for one in inside), tuple(one.result() for one in outside)
 
 
+def _redefined(snapshot: Snapshot, records: t.Mapping[str, ConsumerRecord]) -> list[Consumer]:
+    """The consumers of the snapshot that keep their states, with the configurations of their records."""
+    found = []
+    for one in snapshot.consumers:
+        if (record := records.get(one.name)) and record.in_archive:
+            changed = consumer_changes(application_consumer(one.config), record.config)
+            found.append(dataclasses.replace(one, config=record.config) if changed else one)
+    return found
+
+
 def _deletes_on_ack(backup: Backup, consumers: t.Sequence[_Candidate]) -> bool:
     """Whether the queue deletes a message as soon as these consumers have acknowledged it."""
     return (
         replicas_of(backup.config) == 1
+        and not backup.redefined
         and len(consumers) >= backup.state.consumer_count
         and all(one.consumer.config.get("ack_policy") == "explicit" for one in consumers)
     )

@@ -43,8 +43,8 @@ class Entry:
     """The record of one held stream. `set`: the set with its backup, relative to the directory of the account's
     backups.
 
-    `config` and `consumers`: as in the backup. `placement`: where the stream is created again, if its own placement
-    fits no server.
+    `config` and `consumers`: the newest known ones. `placement`: where the stream is created again, if its own
+    placement fits no server.
     """
 
     stream: str

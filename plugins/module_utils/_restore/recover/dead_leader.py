@@ -79,16 +79,6 @@ async def state_of(js: JetStream, name: str) -> str:
     return ANSWERS
 
 
-async def listed_config(js: JetStream, name: str, subjects: list[str]) -> Json:
-    """The configuration that the meta group has for an offline stream with these subjects; empty if it has none."""
-    for subject in subjects[:1]:
-        page = await js.call("STREAM.LIST", {"subject": subject}, what=f"stream {name}")
-        for one in page.get("streams") or ():
-            if one["config"]["name"] == name:
-                return dict(one["config"])
-    return {}
-
-
 async def settled_streams(js: JetStream, names: t.Collection[str], patience: float) -> Listing[StreamInfo]:
     """All streams. Wait until the existing ones in `names` have leaders, but at most `patience` seconds."""
 

@@ -11,25 +11,31 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.threads import to_its_end
 from ..._base.waiting import retried, until
+from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
+from ..._nats.definition import Definition
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._repository.errors import BackupError, ConflictError
 from ..._repository.local import held
 from ..._repository.local.held import Entry, Record
-from ..._repository.manifest import Manifest
+from ..._repository.manifest import ConsumerRecord, Manifest
 from ..live.delete import delete_probe
 from ..live.fence import wait_until_quiet
 from ..preflight.checks import Servers
 from ..preflight.relax import trial_name
 from ..preflight.trial import ask_once, try_with_probe
-from . import recreated
-from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, replace_unanswered, state_of
+from . import definitions, recreated
+from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, SILENT, replace_unanswered, state_of
+from .redefinition import Redefinition
 
 _PATIENCE_NEW = 15.0
+# Every 90 s, servers mark those offline that have been silent for 150 s.
+_OFFLINE_TIMEOUT = 250.0
 # In the place of a wildcard.
 _SAMPLE = "natsops-sample"
 _RECREATED = "it cannot be updated, so it is deleted and recreated empty. The replica on the lost server is discarded"
@@ -37,6 +43,10 @@ _ELSEWHERE = (
     "it is deleted and recreated empty with the requested placement. The replica on the lost server is discarded"
 )
 _LEFT = "it was left unchanged, because a replacement stream could not be created"
+_UNREAD = (
+    "it was left unchanged, because it has changed since its backup, and the cluster does not list its configuration "
+    "yet. Make sure that its server is stopped, then run again"
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,6 +54,7 @@ class Held:
     """The result for one stream. `status`: `held`, `would_hold`, `failed`.
 
     `deleted`: it is deleted and created again. `changed`: something was done, or would be.
+    `changes`: since its backup. `changes_complete`: the meta group has listed its definition.
     """
 
     stream: str
@@ -52,6 +63,9 @@ class Held:
     deleted: bool = False
     placement: Json | None = None
     changed: bool = True
+    changes: tuple[str, ...] = ()
+    changes_complete: bool = False
+    warnings: tuple[Note, ...] = ()
 
 
 async def hold(
@@ -61,6 +75,7 @@ async def hold(
     record: Record,
     placement: Json | None,
     *,
+    saved: t.Mapping[str, Definition],
     check: bool,
 ) -> list[Held]:
     """Take away the subjects of streams that have a backup and whose servers are all dead.
@@ -68,16 +83,13 @@ async def hold(
     The meta group carries out the update without the stream's leader. Later, when the dead server is removed, the
     cluster creates the stream again, empty. Nobody can publish to it, so a restore can replace it with the backup.
     `path`: the set with the backups. Streams that an earlier run deleted and did not create again are created now.
+    `saved`: the streams in the saved cluster state.
     """
     listing = await js.streams()
     missing = set(listing.missing)
     there = listing.names
-    holding = _Holding(js, path, record, Servers(js), placement, check=check)
-    jobs = [
-        holding.one(manifest, gone=False)
-        for name, manifest in known.items()
-        if name in missing and _alone(manifest.config)
-    ]
+    holding = _Holding(js, path, record, saved, placement, check=check)
+    jobs = [holding.one(manifest, gone=False) for name, manifest in known.items() if name in missing]
     jobs += [
         holding.again(entry)
         for name, entry in holding.entries.items()
@@ -88,25 +100,33 @@ async def hold(
 
 def _alone(config: Json) -> bool:
     """Whether a stream has subjects and a single copy. A replicated stream may only be electing a leader."""
-    return int(config.get("num_replicas") or 1) == 1 and bool(config.get("subjects"))
+    return replicas_of(config) == 1 and bool(config.get("subjects"))
 
 
 class _Holding:
     """One run over the streams of an account."""
 
     def __init__(
-        self, js: JetStream, path: str, record: Record, servers: Servers, placement: Json | None, *, check: bool
+        self,
+        js: JetStream,
+        path: str,
+        record: Record,
+        saved: t.Mapping[str, Definition],
+        placement: Json | None,
+        *,
+        check: bool,
     ) -> None:
         self._js = js
         self._path = path
         self._record = record
-        self._servers = servers
+        self._saved = saved
+        self._servers = Servers(js)
         self._placement = placement
         self._check = check
         self.entries = record.entries()
 
     async def one(self, manifest: Manifest, *, gone: bool) -> Held | None:
-        """Hold one stream; a failure is in the result. `None` if the stream answers again."""
+        """Hold one stream; a failure is in the result. `None` if the stream needs no hold."""
         try:
             with meter.stream(manifest.stream, 0):
                 return await self._one(manifest, gone)
@@ -126,80 +146,114 @@ class _Holding:
         elsewhere = self._record.elsewhere(entry) if entry is not None else ""
         if elsewhere:
             return Held(name, "failed", elsewhere, changed=False)
-        state = GONE if gone else await state_of(self._js, name)
+        recorded = definitions.of_record(entry) if entry is not None and entry.phase != held.LEFT else None
+        known = recorded or definitions.last_known(manifest, self._saved.get(name))
+        try:
+            state = GONE if gone else await state_of(self._js, name)
+        except ApiError:
+            if _alone(known.config):
+                raise
+            return None  # A replica without a quorum has responded.
         if state == ANSWERS or (state == GONE and not gone):
             return None
+        if state == SILENT:
+            known = await definitions.with_assigned_names(self._js, known)
+        elif state == OFFLINE:
+            known = await definitions.of_offline(self._js, known, replaced=bool(entry and entry.phase == held.DELETED))
+        found = await self._with_definition(manifest, known, state)
+        if found is None or found.changes_complete:
+            return found
+        since = Redefinition(manifest, known)
+        warnings = tuple(since.warnings(keeps_creation_time=self._js.line.keeps_creation_time))
+        return dataclasses.replace(found, changes=since.changes, changes_complete=state != SILENT, warnings=warnings)
+
+    async def _with_definition(self, manifest: Manifest, known: Definition, state: str) -> Held | None:
+        name, gone, entry = manifest.stream, state == GONE, self.entries.get(manifest.stream)
+        # An update or a deletion would overwrite what only the meta group knows.
+        unproven = state == SILENT and not self._check
+        if not _alone(known.config):
+            # It may have been scaled down since.
+            known = dataclasses.replace(known, config={**known.config, "num_replicas": 1})
+            if not (unproven and _alone(known.config) and await definitions.is_assigned(self._js, known)):
+                return None
         before = entry.placement if gone and entry is not None else None
-        chosen, why = await self._servers.choose(before or manifest.config.get("placement"), self._placement)
+        chosen, why = await self._servers.choose(before or known.config.get("placement"), self._placement)
         chosen = chosen or before
         if why and gone:
             return Held(name, "failed", f"an earlier run deleted the stream, but {why}", changed=False)
-        if why:
-            return await self._left(manifest, f"{_LEFT}: {why}")
-        if chosen is None and not gone and await self._is_held(manifest):
+        if not (why or gone) and chosen is None and await self._is_held(known.config):
             return Held(name, "held", "it is already on hold", changed=False)
-        return await self._carry_out(manifest, chosen, state, gone)
+        if unproven and not await definitions.is_assigned(self._js, known, consumers=chosen is not None):
+            return await self._once_offline(manifest, known)
+        if why:
+            return await self._left(manifest, known, f"{_LEFT}: {why}")
+        return await self._carry_out(manifest, known, chosen, state)
 
-    async def _carry_out(self, manifest: Manifest, chosen: Json | None, state: str, gone: bool) -> Held | None:
+    async def _once_offline(self, manifest: Manifest, known: Definition) -> Held | None:
+        """Start over when the meta group lists the stream's definition."""
         name = manifest.stream
-        config = recreated.held_config(manifest.site_config)
-        if chosen is not None:
-            config = {**config, "placement": chosen}
+        with meter.waiting(f"Waiting up to 4 minutes for the cluster to list the changed configuration of {name}"):
+            state = await until(lambda: state_of(self._js, name), lambda now: now != SILENT, _OFFLINE_TIMEOUT, pause=1)
+        return await (self._left(manifest, known, _UNREAD) if state == SILENT else self._one(manifest, gone=False))
+
+    async def _carry_out(self, manifest: Manifest, known: Definition, chosen: Json | None, state: str) -> Held | None:
+        name, gone = manifest.stream, state == GONE
         again = chosen is not None or state in (GONE, OFFLINE)
+        config = recreated.replacement_config(known.config, chosen)
         if again and not gone:
-            refused = await self._refused(manifest, config)
+            refused = await self._refused(manifest, known, config)
             if not self._check and await state_of(self._js, name) in (ANSWERS, GONE):
                 return None  # during the trial, its server came back or another run held it
             if refused:
-                return await self._left(manifest, refused)
+                return await self._left(manifest, known, refused)
         self._record.require_writable()
         reason = "" if not again or gone else _ELSEWHERE if chosen is not None else _RECREATED
         if self._check:
             return Held(name, "would_hold", reason, deleted=again, placement=chosen)
-        await self._note(manifest, held.DELETED if again else held.CHANGED, chosen)
+        await self._note(manifest, known, held.DELETED if again else held.CHANGED, chosen)
         try:
             if again:
                 await self._recreate(name, config, gone=gone)
-            elif not await self._update(manifest, config):
-                await self._refuse_or_recreate(manifest, config)
-                again, reason = True, _RECREATED
+            elif not await self._update(known.config):
+                return await self._once_offline(manifest, known)
         except NatsError as exc:
             return Held(name, "failed", exc.message, deleted=again, placement=chosen, changed=again)
         return Held(name, "held", reason, deleted=again, placement=chosen)
 
-    async def _left(self, manifest: Manifest, reason: str) -> Held:
+    async def _left(self, manifest: Manifest, known: Definition, reason: str) -> Held:
         if not self._check:
             with contextlib.suppress(BackupError):  # the stream was not changed, so the record is not essential
-                await self._note(manifest, held.LEFT, None)
+                await self._note(manifest, known, held.LEFT, None)
         return Held(manifest.stream, "failed", reason, changed=False)
 
-    async def _note(self, manifest: Manifest, phase: str, placement: Json | None) -> None:
+    async def _note(self, manifest: Manifest, known: Definition, phase: str, placement: Json | None) -> None:
         """Write the record before the stream is changed. If an earlier run deleted the stream, keep its backup."""
         earlier = self.entries.get(manifest.stream)
         if earlier is not None and earlier.phase == held.DELETED:
             entry = held.with_phase(earlier, earlier.phase, placement=placement)
         else:
             entry = self._record.new(manifest, self._path, phase, placement)
-        await to_its_end(lambda _stop: self._record.write(entry))
+        await to_its_end(lambda _stop: self._record.write(definitions.in_record(entry, known)))
 
-    async def _is_held(self, manifest: Manifest) -> bool:
+    async def _is_held(self, config: Json) -> bool:
         """Whether the stream is already held. The meta group answers that, also if the stream's leader is dead."""
-        held = recreated.held_config(manifest.config)["subjects"][0]
-        own = str(manifest.config["subjects"][0]).replace("*", _SAMPLE).replace(">", _SAMPLE)
-        return await self._has(manifest.stream, held) and not await self._has(manifest.stream, own)
+        held = recreated.held_config(config)["subjects"][0]
+        own = str(config["subjects"][0]).replace("*", _SAMPLE).replace(">", _SAMPLE)
+        return await self._has(config["name"], held) and not await self._has(config["name"], own)
 
     async def _has(self, name: str, subject: str) -> bool:
         answer = await self._js.call("STREAM.NAMES", {"subject": subject}, what=f"hold status of stream {name}")
         return name in (answer.get("streams") or ())
 
-    async def _refused(self, manifest: Manifest, config: Json) -> str:
+    async def _refused(self, manifest: Manifest, known: Definition, config: Json) -> str:
         """Why a new stream could not be created; empty if it can. Check mode only asks, without a trial stream."""
-        existing = StreamInfo(manifest.config, manifest.state, manifest.created)
+        existing = StreamInfo(known.config, manifest.state, manifest.created)
+        consumers = [ConsumerRecord.archived(name, one.config, {}) for name, one in known.consumers.items()]
         why = ""
         try:
             await ask_once(self._js, config, existing)
             if not self._check:
-                await try_with_probe(self._js, manifest.consumers, config, existing)
+                await try_with_probe(self._js, consumers, config, existing)
         except ApiError as exc:
             why = f"{exc.description} ({exc.err_code})"
         except BackupError as exc:
@@ -213,28 +267,19 @@ class _Holding:
             return ""
         return f"{_LEFT}: {why}. Raise the limit, or set placement, then run again."
 
-    async def _update(self, manifest: Manifest, config: Json) -> bool:
+    async def _update(self, own: Json) -> bool:
         """Take the subjects away. Returns false if the cluster refuses to update the stream. Raises NatsError."""
-        name = manifest.stream
+        name, config = own["name"], recreated.suspended_config(own)
         try:
             await self._js.call(f"STREAM.UPDATE.{name}", config, timeout=PATIENCE, what=f"hold stream {name}")
         except RequestTimeoutError:
-            if not await until(lambda: self._is_held(manifest), bool, _PATIENCE_NEW, pause=0.5):
+            if not await until(lambda: self._is_held(own), bool, _PATIENCE_NEW, pause=0.5):
                 raise
         except ApiError as exc:
             if exc.err_code != OFFLINE_CODE:
                 raise
             return False
         return True
-
-    async def _refuse_or_recreate(self, manifest: Manifest, config: Json) -> None:
-        """The cluster gave the stream up after it was asked: delete it and create it again."""
-        refused = await self._refused(manifest, config)
-        if refused:
-            raise BackupError(refused)
-        entry = held.with_phase(self._record.entries()[manifest.stream], held.DELETED)
-        await to_its_end(lambda _stop: self._record.write(entry))
-        await self._recreate(manifest.stream, config, gone=False)
 
     async def _recreate(self, name: str, config: Json, *, gone: bool) -> None:
         """Replace a stream by an empty one without publishers, after the cluster has given up its dead server.
@@ -262,7 +307,7 @@ class _Holding:
                 raise
         theirs = await self._js.stream_info(name)
         if not theirs.last_seq:
-            await self._js.update_stream(recreated.held_config(theirs.config))
+            await self._js.update_stream(recreated.suspended_config(theirs.config))
             now = await wait_until_quiet(self._js, name, fenced=True)
             if now is not None and not now.last_seq:
                 return

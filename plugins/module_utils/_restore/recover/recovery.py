@@ -17,17 +17,21 @@ from ..._backup.continuity import merged_since
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._base.threads import to_its_end
+from ..._base.times import SECOND
 from ..._base.waiting import until
 from ..._nats.api import JetStream
+from ..._nats.definition import Definition, is_permanent
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
+from ..._nats.metadata import has_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.offline import assigned_stream
 from ..._nats.pages import read_names
 from ..._nats.session import Session
-from ..._nats.unfinished import temporary_changes
+from ..._nats.unfinished import HOLD
 from ..._repository.checks.compare import DIFFERED, MARKER, advised, recovery_unfinished, went_back
 from ..._repository.errors import BackupError
 from ..._repository.local import merge_log
-from ..._repository.local.held import CHANGED, DELETED, LEFT, RESTORED, Entry, Record, with_phase
+from ..._repository.local.held import DELETED, LEFT, RESTORED, Entry, Record, with_phase
 from ..._repository.manifest import ConsumerRecord, Manifest
 from ..._snapshot.states import time_ns
 from ..account import AccountRestore, AccountRestoreOptions
@@ -38,16 +42,16 @@ from ..live.position import position
 from ..model import RestoreOptions
 from ..order import Member, restore_order
 from ..preflight.checks import SILENT, Servers
-from . import recreated
+from . import definitions, recreated
 from .dead_leader import (
     ANSWERS,
     GONE,
     OFFLINE,
-    listed_config,
     replace_unanswered,
     settled_streams,
     state_of,
 )
+from .redefinition import Redefinition
 
 _STUCK = "it is deleted first, because no online server hosts it or matches its placement"
 _PARALLEL = 4
@@ -59,6 +63,9 @@ _REASONS = {
 }
 _MERGE = "To combine the live messages with the backup, restore {} with on_conflict: merge"
 _PATIENCE = 15.0
+_EXPIRY_TIMEOUT = 5.0
+# The causes of restore warnings that leave a stream or consumer other than it was declared.
+_REPORTED = ("declaration_fails", "create_failed", "differs")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -68,6 +75,7 @@ class Recovered:
     `status`: `restored`, `would_restore`, `behind`, `other`, `absent`, `unreachable`, `released`, `failed`.
     `since`: when its backup began; `messages`, `last_seq`: of the backup; `live_seq`: last sequence of the live
     stream. `backup`, `on_conflict`: how a stream that was left alone gets back what it has lost.
+    `changes`: what was changed since its backup, and is kept.
     """
 
     stream: str
@@ -80,13 +88,15 @@ class Recovered:
     failure: Exception | None = None
     backup: str = ""
     on_conflict: str = ""
+    changes: tuple[str, ...] = ()
 
 
 class Recovery:
     """One run over an account. Use `run` once.
 
     `record`: the held streams. `placement`: for streams whose own placement fits no live server. `older`: sets, and
-    manifests in them, of streams that lost messages before the backup in `path`.
+    manifests in them, of streams that lost messages before the backup in `path`. `saved`: the streams in the saved
+    cluster state.
     """
 
     def __init__(
@@ -98,11 +108,12 @@ class Recovery:
         placement: Json | None,
         *,
         older: t.Mapping[str, tuple[str, Manifest]],
+        saved: t.Mapping[str, Definition],
         check: bool,
         temp_path: str = "",
     ) -> None:
         self._older, self._temp_path = older, temp_path
-        self._session = session
+        self._session, self._saved = session, saved
         self._path = path
         self._known = dict(known)
         self._check = check
@@ -130,6 +141,7 @@ class Recovery:
         self._known.update({name: manifest for name, (_set, manifest) in self._older.items() if name in live})
         results, empty = await self._sorted(live, silent)
         results += await self._restore(empty, live)
+        results += await self._finish_interrupted()
         results += await self._release(results)
         bad = {one.stream for one in results if one.status in ("failed", "unreachable", "absent")}
         for name in self._recorded.entries:
@@ -212,7 +224,8 @@ class Recovery:
 
     async def _restore(self, names: t.Sequence[str], live: t.Mapping[str, StreamInfo]) -> list[Recovered]:
         done: list[Recovered] = []
-        members = [Member(name, os.path.join(self._directory(name), name), self._known[name].config) for name in names]
+        configs = {name: (live.get(name) or self._recorded.entries[name]).config for name in names}
+        members = [Member(name, os.path.join(self._directory(name), name), configs[name]) for name in names]
         slots = asyncio.Semaphore(_PARALLEL)
         for level in restore_order(members):
             done += await asyncio.gather(*(self._restore_one(member, live, slots) for member in level))
@@ -227,42 +240,90 @@ class Recovery:
         self, member: Member, live: t.Mapping[str, StreamInfo], slots: asyncio.Semaphore
     ) -> Recovered:
         """Restore a stream while it is held, so that it is compared with its backup before anybody publishes."""
-        own = self._known[member.name].site_config
-        config = temporary_changes(recreated.held_config(own) if own.get("subjects") else own)
-        verdict = self._verdicts.get(member.name, Decision("restore"))
+        async with slots:
+            try:
+                return await self._replace(member.name, live)
+            except NatsError as exc:
+                return self._of(member.name, "failed", live, reason=exc.message, failure=exc)
+
+    async def _replace(self, name: str, live: t.Mapping[str, StreamInfo]) -> Recovered:
+        manifest, directory = self._known[name], self._directory(name)
+        verdict = self._verdicts.get(name, Decision("restore"))
+        since = Redefinition(manifest, await self._definition(name, verdict))
+        status, reason = "would_restore" if self._check else "restored", _STUCK if verdict.stuck else ""
+        done = self._of(name, status, live, reason=reason, changes=since.changes)
+        if verdict.stuck and self._check:
+            return done
+        noted = await self._recorded.note(manifest, directory, since.definition)
+        if verdict.stuck:
+            await self._recorded.make_room(self._session.js, name, verdict)
         options = AccountRestoreOptions(
-            streams=(glob.escape(member.name),),
-            stale=member.name in self._verdicts,
+            streams=(glob.escape(name),),
+            stale=name in self._verdicts,
             downloads=self._downloads,
             stream=RestoreOptions(
                 on_conflict="replace_empty",
-                config=config,
+                config=since.overrides(),
+                redefine=since.with_consumers,
                 origins=False,
                 placement=verdict.placement,
                 temp_path=self._temp_path,
                 repository=self._record.repository,
             ),
         )
-        if verdict.stuck and self._check:
-            return self._of(member.name, "would_restore", live, reason=_STUCK)
-        async with slots:
-            try:
-                if verdict.stuck:
-                    await self._recorded.make_room(self._session.js, member.name, verdict)
-            except NatsError as exc:
-                return self._of(member.name, "failed", live, reason=exc.message, failure=exc)
-            directory = self._directory(member.name)
-            noted = await self._recorded.note(self._known[member.name], directory)
-            (result,) = await AccountRestore(self._session, directory, options, check=self._check).run()
+        (result,) = await AccountRestore(self._session, directory, options, check=self._check).run()
         if not result.changed and result.status != "unchanged":
             if noted:
-                await self._recorded.close_if_untouched(self._session.js, self._known[member.name])
-            return self._of(member.name, "failed", live, reason=result.reason, failure=result.failure)
-        await self._recorded.restored(member.name)
-        self.warnings = [one for one in self.warnings if one.stream != member.name]
-        self.warnings += [one for one in result.warnings if one.origin or one.cause == "declaration_fails"]
-        reason = _STUCK if verdict.stuck else ""
-        return self._of(member.name, "would_restore" if self._check else "restored", live, reason=reason)
+                await self._recorded.close_if_untouched(self._session.js, manifest)
+            return self._of(name, "failed", live, reason=result.reason, failure=result.failure)
+        await self._recorded.restored(name)
+        self.warnings = [one for one in self.warnings if one.stream != name]
+        self.warnings += [one for one in result.warnings if one.origin or one.cause in _REPORTED]
+        self.warnings += since.warnings(keeps_creation_time=self._session.js.line.keeps_creation_time)
+        await self._apply_limits(since)
+        return done
+
+    async def _definition(self, name: str, verdict: Decision) -> Definition:
+        """The newest definition of a stream that is about to be replaced."""
+        js, manifest, entry = self._session.js, self._known[name], self._recorded.entries.get(name)
+        known = definitions.of_record(entry) if entry else definitions.last_known(manifest, self._saved.get(name))
+        replaced = entry is not None and entry.phase in (DELETED, RESTORED)
+        if verdict.stuck:
+            return await definitions.of_offline(js, known, replaced=replaced)
+        info = await js.find_stream(name)
+        if info is None or marker_of(info):
+            return known
+        updated = entry is not None and has_note(info.config, HOLD.key)
+        original = updated or recreated.same_birth(manifest.created, info.created)
+        return await definitions.of_recreated(js, info, known, replaced=replaced or not original)
+
+    async def _apply_limits(self, since: Redefinition) -> None:
+        """Set the limits that were lowered since the backup, and count what the changes drop."""
+        if self._check or not since.causes:
+            return
+        js, config = self._session.js, since.definition.config
+        info = await js.stream_info(config["name"])
+        if limits := {key: config[key] for key, value in since.relaxed.items() if info.config.get(key) == value}:
+            await js.update_stream({**info.config, **limits})
+
+        def expired(now: StreamInfo) -> bool:
+            age = time_ns(now.server_now()) - time_ns(now.state.first_ts)
+            return not (now.state.messages and 0 < int(config.get("max_age") or 0) < age - SECOND)
+
+        # Servers expire messages on a timer.
+        info = await until(lambda: js.stream_info(config["name"]), expired, _EXPIRY_TIMEOUT, pause=0.2)
+        self.warnings += since.dropped(info.state)
+
+    async def _finish_interrupted(self) -> list[Recovered]:
+        """Apply the limits of streams that a killed run has restored. Returns the failures."""
+        failed = []
+        for name, entry in self._recorded.entries.items():
+            if name in self._verdicts and self._verdicts[name].act == "whole" and entry.phase in (DELETED, RESTORED):
+                try:
+                    await self._apply_limits(Redefinition(self._known[name], definitions.of_record(entry)))
+                except ApiError as exc:
+                    failed.append(self._of(name, "failed", {}, reason=exc.message, failure=exc))
+        return failed
 
     async def _release(self, results: t.Sequence[Recovered]) -> list[Recovered]:
         """End the hold of restored streams. Returns results for streams that are not in `results`.
@@ -346,11 +407,10 @@ class HeldStreams:
             return Decision("failed", reason=f"{wrong}. {self._give_up(entry)}")
         if info is not None:
             return await self._judge_live(js, entry, info, manifest, path)
-        own = entry.placement or manifest.config.get("placement")
-        if silent and entry.placement:
+        own = entry.placement or entry.config.get("placement")
+        if state == OFFLINE and (listed := await assigned_stream(js, entry.stream)):
             # The record gets a new placement before the deletion. So the old stream may still exist, with the old one.
-            listed = await listed_config(js, entry.stream, entry.config.get("subjects") or [])
-            own = listed.get("placement") if listed else own
+            own = listed.config.get("placement")
         chosen, why = await servers.choose(own, self._placement)
         if silent and (why or chosen is None or state != OFFLINE):
             reason = f"{SILENT}, and {why}" if why else await servers.silence(own)
@@ -387,7 +447,9 @@ class HeldStreams:
             return Decision("failed", manifest, path, reason=reason)
         if entry.phase == DELETED and not recreated.same_birth(manifest.created, info.created):
             names = {one.name for one in (await js.consumers(entry.stream)).items}
-            lacking = [one["name"] for one in entry.consumers if _lasting(one["config"]) and one["name"] not in names]
+            lacking = [
+                one["name"] for one in entry.consumers if is_permanent(one["config"]) and one["name"] not in names
+            ]
             if lacking:
                 reason = (
                     f"the stream exists but is missing {count(len(lacking), 'consumer')}: {', '.join(lacking)}. "
@@ -411,11 +473,9 @@ class HeldStreams:
         """
         self.entries[name] = with_phase(self.entries[name], DELETED, placement=verdict.placement)
         await self._write(self.entries[name])
-        if verdict.manifest is not None and verdict.manifest.config.get("subjects"):
-            held = recreated.held_config(verdict.manifest.config)
-            await replace_unanswered(js, name, {**held, "placement": verdict.placement})
-        else:
-            await replace_unanswered(js, name, None)
+        config = definitions.of_record(self.entries[name]).config
+        held = recreated.replacement_config(config, verdict.placement) if config.get("subjects") else None
+        await replace_unanswered(js, name, held)
 
         async def gone() -> bool:
             names = await read_names(js, "STREAM.NAMES", "streams", "stream names")
@@ -426,18 +486,20 @@ class HeldStreams:
                 f"Stream {name} still exists {_PATIENCE:g} s after the delete request. Run again."
             )
 
-    async def note(self, manifest: Manifest, path: str) -> bool:
-        """Write a record for a stream that was not held, since its restore deletes it first. Returns whether it did."""
-        entry = self.entries.get(manifest.stream)
-        if self._check or (entry is not None and entry.phase != LEFT):
+    async def note(self, manifest: Manifest, path: str, definition: Definition) -> bool:
+        """Record the definition of a stream, since its restore deletes it first. Returns whether it was not held."""
+        if self._check:
             return False
-        entry = self._record.new(manifest, path, CHANGED, None)
+        name, earlier = manifest.stream, self.entries.get(manifest.stream)
+        entry = self._record.new(manifest, path, DELETED, earlier.placement if earlier else None)
+        entry = definitions.in_record(entry, definition)
         try:
             await self._write(entry)
         except BackupError:
-            return False  # Backups that can only be read must restore too.
-        self.entries[manifest.stream] = entry
-        return True
+            if earlier is None:
+                return False  # Backups that can only be read must restore too.
+        self.entries[name] = entry
+        return earlier is None or earlier.phase == LEFT
 
     async def close_if_untouched(self, js: JetStream, manifest: Manifest) -> None:
         """Undo `note` after a failure, unless the stream was deleted. Then only the record says that it needs data."""
@@ -464,10 +526,6 @@ class HeldStreams:
             )
             return [Note("repository_not_written", text, cause="held_record", stream=name)]
         return []
-
-
-def _lasting(config: Json) -> bool:
-    return bool(config.get("durable_name")) and not config.get("inactive_threshold")
 
 
 # ------------------------------------------------------------
@@ -522,7 +580,7 @@ async def _move(
             return Moved(
                 info.name, record.name, "left", reason=f"its start sequence could not be determined: {exc.message}"
             )
-    record = dataclasses.replace(record, ack_floor={**record.ack_floor, "stream_seq": seq - 1})
+    record = dataclasses.replace(record, config=live.config, ack_floor={**record.ack_floor, "stream_seq": seq - 1})
     if int(live.ack_floor.get("stream_seq") or 0) + 1 >= seq:
         return Moved(info.name, record.name, "left", reason="it has already reached its backed-up position")
     if check:

@@ -16,7 +16,7 @@ import json
 from ..._base.times import parse_ns
 from ..._nats.metadata import merged_at
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
-from ..._nats.unfinished import HOLD
+from ..._nats.unfinished import HELD_SOURCES, HOLD, without_hold
 from ..._repository.checks.compare import HELD, went_back
 from ..._repository.manifest import ConsumerRecord, Manifest
 
@@ -57,8 +57,22 @@ def held_config(config: Json) -> Json:
     return HOLD.close(config)
 
 
+def suspended_config(config: Json) -> Json:
+    """`held_config` until the restore. Its sources would fill the empty stream too."""
+    if not config.get("sources"):
+        return held_config(config)
+    # Without sources, the server gives the stream its default window.
+    taken = {"sources": config["sources"], "duplicate_window": config.get("duplicate_window") or 0}
+    return held_config(HELD_SOURCES.noted({key: value for key, value in config.items() if key != "sources"}, taken))
+
+
+def replacement_config(config: Json, placement: Json | None) -> Json:
+    """The configuration of the empty stream that keeps a deleted one's name. No stream can be created sealed."""
+    return {**suspended_config(config), "sealed": False, **({"placement": placement} if placement else {})}
+
+
 def released_config(config: Json) -> Json | None:
     """The configuration with its own subjects, or None if the stream is not held."""
     text = (config.get("metadata") or {}).get(HELD)
     # A damaged note raises: the stream must not count as free.
-    return HOLD.lift(config, subjects=json.loads(text)) if text else None
+    return without_hold(config, json.loads(text)) if text else None

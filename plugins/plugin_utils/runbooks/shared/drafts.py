@@ -36,7 +36,8 @@ def of_recovery(verb: str, facts: loss.LossFacts, again: Json, results: list[Res
     """As `of_run`, with the streams that the run has held and restored."""
     recovered = loss.recoveries(facts, "recovered")
     results = [*results, *loss.results(facts, recovered)]
-    return of_run(verb, facts, again, results, restored=given_up.restored(recovered), **details)
+    report = of_run(verb, facts, again, results, restored=given_up.restored(recovered), **details)
+    return {**report, "warnings": [*report["warnings"], *loss.warnings(facts)]}
 
 
 def unconfirmed(summary: str, command: str, advice: str = CONFIRM) -> Draft:

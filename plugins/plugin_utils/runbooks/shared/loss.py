@@ -10,12 +10,13 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import BUCKETS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 
-from ..report import Loss, ResultEntry, Step, result_entry, sentence_of
+from ..report import Loss, ResultEntry, Step, Warnings, in_account, result_entry, sentence_of
 from .cluster import whole_again
 from .facts import ClusterFacts, Output, Recoveries
 from .modules import Ask, Module, entry_of, has_failed, ran
@@ -51,6 +52,7 @@ def each_account(
     check: bool,
     salvaged: str = "",
     streams: t.Mapping[str, t.Sequence[str]] | None = None,
+    last_picture: str | None = None,
 ) -> Recoveries:
     """A module's results for the backups of each account, as a loop of Ansible registers them.
 
@@ -60,7 +62,7 @@ def each_account(
     found: list[Recovery] = []
     for name in (str(one["name"]) for one in own["accounts"] if streams is None or one["name"] in streams):
         options = {"path": f"{root}/{account_directory_name(name)}", "placement": own["placement"] or None, **store}
-        options["streams"] = streams[name] if streams else None
+        options.update(streams=streams[name] if streams else None, last_picture=last_picture)
         login = connection_of(own["accounts"], name, own["system"])
         found.append({**ask(module, options, login, check=check), "item": name})
     return {"results": found}
@@ -145,7 +147,37 @@ def restore_steps(facts: LossFacts, emptied: str) -> list[Step]:
     for key in unrestored(facts):
         trouble = streams[key].get("reason") if streams[key]["status"] in _MISSING else ""
         steps.append({"step": "restore", "object": " > ".join(key), "reason": trouble or emptied})
+        steps += kept_changes(key, streams[key])
     return steps
+
+
+def kept_changes(key: Key, stream: RecoveredStream) -> list[Step]:
+    """A step for each change since the stream's backup."""
+    name = " > ".join(key)
+    return [
+        {"step": "keep", "object": name, "reason": "changed since the backup", "effect": one}
+        for one in stream.get("changes") or ()
+    ]
+
+
+def warnings(facts: LossFacts) -> Warnings:
+    """What the recovery means for applications, according to its run or else its plan."""
+    done, holds = recoveries(facts, "recovered"), recoveries(facts, "previews_held")
+    items = done or [*recoveries(facts, "previews"), *holds]
+    found: Warnings = [
+        in_account(one, item["account"])
+        for item in items
+        for one in item.get("warning_details") or ()
+        if one["stream"] and one["code"] not in ("data_lost", "stream_skipped")  # the results have those
+    ]
+    unlisted = [" > ".join(key) for key, one in by_stream(holds).items() if one.get("changes_complete") is False]
+    if unlisted and not done:
+        message = (
+            f"The plan may lack recent changes to {text.listing(unlisted)}: the cluster hides them for up to 4 "
+            "minutes after the failure. The repair keeps them, and waits if necessary."
+        )
+        found.append(Note("not_compared", message, cause="definition_unlisted"))
+    return found
 
 
 def name_of(entry: Loss) -> str:
@@ -277,6 +309,7 @@ def results(facts: LossFacts, recovered: t.Sequence[Recovery]) -> list[ResultEnt
             f"{text.moment(one['since'])}"
         )
         found.append(result_entry("restore", f"{account} > {name}", one["status"], detail))
+        found += [result_entry("keep", f"{account} > {name}", "done", change) for change in one.get("changes") or ()]
     for item in recovered:
         for moved in item.get("consumers") or ():
             target = f"{item['account']} > {moved['stream']} > {moved['consumer']}"

@@ -230,6 +230,8 @@ class RecoveredStream(t.TypedDict, total=False):
     messages: int
     last_seq: int
     deleted: bool
+    changes: list[str]
+    changes_complete: bool
     backup: str
     on_conflict: str
 

@@ -14,7 +14,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 
 from ..report import ResultEntry, result_entry, sentence_of
-from . import cluster, loss
+from . import cluster, comparison, loss
 from .facts import BaseDecision, Preview, Recoveries
 from .hosts import HostError, SharedServiceError, UnreachableError
 from .modules import ACCOUNT_HOLD, CLUSTER_INFO, Ask, has_failed
@@ -171,7 +171,8 @@ def hold_streams(
     runner: StepRunner[ClusterVariables, BaseDecision], streams: t.Mapping[str, t.Sequence[str]] | None = None
 ) -> None:
     """`streams`: by account; by default all that have a backup and no live copy. Raises InputError."""
-    held = loss.each_account(runner.ask, runner.own, ACCOUNT_HOLD, check=False, streams=streams)
+    saved = comparison.picture_of(runner.ask, runner.own)
+    held = loss.each_account(runner.ask, runner.own, ACCOUNT_HOLD, check=False, streams=streams, last_picture=saved)
     runner.done["held"] = held
     for one in held["results"]:
         if has_failed(one) and one.get("error") != "path_not_found":
