@@ -49,6 +49,7 @@ options:
         before that time.
       - Any other stream in O(backups) or O(last_picture) causes a critical finding if it is missing (V(stream_lost)),
         was recreated (V(stream_recreated)), or ends at a lower sequence (V(stream_behind)).
+      - Messages that retention would have removed by now are not a loss (V(stream_reset)).
     type: list
     elements: str
     default: []
@@ -135,7 +136,8 @@ findings:
           V(stream_ghost_peer), V(stream_left_over), V(stream_lost), V(stream_missing), V(stream_missing_replicas),
           V(stream_moving), V(stream_near_limit), V(stream_no_leader), V(stream_only_on_dead_server),
           V(stream_quorum_at_edge), V(stream_quorum_lost), V(stream_recreated), V(stream_replica_absent),
-          V(stream_replica_behind), V(stream_single_copy), V(streams_not_listed) and V(restore_unfinished).
+          V(stream_replica_behind), V(stream_reset), V(stream_single_copy), V(streams_not_listed) and
+          V(restore_unfinished).
         - Mirror and sourcing stream codes are V(stream_origin_unreachable) and V(stream_sourcing_stalled).
         - Consumer codes are V(consumer_ahead_of_stream), V(consumer_ghost_peer), V(consumer_missing),
           V(consumer_missing_replicas), V(consumer_moving), V(consumer_no_leader), V(consumer_only_on_dead_server),
@@ -259,6 +261,14 @@ stray_copies:
   type: list
   elements: dict
   version_added: 1.1.0
+differing_replicas:
+  description:
+    - One entry per V(stream_copies_differ) finding, with its C(detail) and C(remedy). C(has_more) indicates whether a
+      replica has messages that the leader lacks.
+  returned: with system credentials
+  type: list
+  elements: dict
+  version_added: 1.3.0
 simulation:
   description:
     - The predicted effect of losing the servers in O(simulate_loss), with C(safe), C(meta) (meta group counts) and

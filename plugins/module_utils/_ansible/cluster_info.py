@@ -84,7 +84,7 @@ async def info(context: Context) -> Outcome:
             if params["simulate_loss"]:
                 raise
             return await _of_account(context, watch.system.connection, exc, place, lists=lists)
-        differences = await copies.lasting(watch, picture, params["sample_interval"])
+        differences = await copies.confirmed(watch, picture, params["sample_interval"])
         astray = await _strays(context, watch, picture, params["sample_interval"])
         of_origins = await sourcing.findings(watch, picture, params["sample_interval"])
         known = newest_known(context, place)
@@ -106,6 +106,7 @@ async def info(context: Context) -> Outcome:
         **_summary(context, picture.streams),
         **finding_values(strays.held_back(found, astray)),
         "stray_copies": [strays.values(picture, one) for one in astray],
+        "differing_replicas": [copies.values(picture, one) for one in differences],
         "only_on_dead": [
             {**dataclasses.asdict(one), "name": one.label, "servers": servers} for one, servers in by_item(held)
         ],
@@ -200,7 +201,8 @@ def _lost(
     silent = {one.peer for one in picture.servers if one.unlisted}
     unlisted = picture.names(silent) if silent else ""
     live = [of_live(stream) for stream in picture.streams]
-    return losses(context, live, picture.accounts, known, place, known_elsewhere=elsewhere, unlisted=unlisted)
+    at = picture.server_time_ns
+    return losses(context, live, picture.accounts, known, place, at, known_elsewhere=elsewhere, unlisted=unlisted)
 
 
 def _missing(picture: Picture) -> list[str]:
@@ -254,8 +256,9 @@ async def _of_account(
     findings.extend(_finding("stream", f"{account} > {name}") for name in listed.missing)
     elsewhere = {(account, name) for name in (*listed.missing, *listed.offline)}
     known, live = newest_known(context, place), [of_live(view) for view in views]
+    at = min((time_ns(one.answered_at) for one in listed.items), default=0)
     lost, warnings = await asyncio.to_thread(
-        losses, context, live, {ident: account}, known, place, known_elsewhere=elsewhere, only=account
+        losses, context, live, {ident: account}, known, place, at, known_elsewhere=elsewhere, only=account
     )
     findings.append(_only_account(account))
     missing = [
@@ -367,6 +370,7 @@ def losses(
     accounts: t.Mapping[str, str],
     from_backups: Known,
     place: RemoteSets | None,
+    at_ns: int,
     *,
     known_elsewhere: t.Container[Key] = (),
     unlisted: str = "",
@@ -374,7 +378,7 @@ def losses(
 ) -> tuple[list[Finding], list[Note]]:
     """Findings about streams that lost messages, and warnings about backups that cannot be used.
 
-    `accounts` maps ids to names; `from_backups`: the result of `newest_known`.
+    `accounts` maps ids to names; `from_backups`: the result of `newest_known`; `at_ns`: the server time.
     `only`: the account of `live`, if there is only one. It may wait for the place, so call it in a thread.
     """
     backups, warnings = from_backups
@@ -396,6 +400,7 @@ def losses(
         known_elsewhere=known_elsewhere,
         unlisted=unlisted,
         accepted=[*given_up(context, accounts), *accepted],
+        at_ns=at_ns,
     )
     return found, [*warnings, *(note for one in sets for note in one.warnings)]
 

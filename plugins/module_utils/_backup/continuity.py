@@ -19,11 +19,11 @@ from .._nats.metadata import merged_at
 from .._nats.model import StreamInfo
 from .._nats.search import Neighbours, around
 from .._nats.session import Session
-from .._repository.checks.compare import went_back
+from .._repository.checks.compare import state_of
 from .._repository.checks.recovery import FindOverlap, Overlap, time_range
 from .._repository.local import merge_log
 from .._repository.manifest import Manifest
-from .._snapshot.states import gained_older, is_recreated, of_backup, time_ns
+from .._snapshot.states import discontinuity, gained_older, is_recreated, of_backup, time_ns
 
 
 async def _window(js: JetStream, manifest: Manifest, info: StreamInfo) -> tuple[range, Neighbours]:
@@ -49,12 +49,12 @@ async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, l
 
     An ordinary stream costs no request and no file access.
     """
-    before, now = (of_backup("", "", one.state, {}) for one in (manifest, info))
+    before, now = state_of(manifest), state_of(info)
     gained = gained_older(now, before, time_ns(manifest.started_at))
     noted = merged_at(info.config) > merged_at(manifest.config)
     if not (noted or gained) and manifest.created == info.created:
         return False
-    intact = not went_back(manifest, info.state, info.config)
+    intact = not (before.messages and discontinuity(now, before))
     if noted or not (gained or intact):
         return intact
     if intact and (gained or logged_since(session, manifest, info, log)):
@@ -80,7 +80,7 @@ async def has_same_history(session: Session, manifest: Manifest, info: StreamInf
     if not manifest.state.messages:  # no stream counts as rolled back from an empty backup
         return manifest.created == info.created or 0 < manifest.state.last_seq <= info.last_seq
     return (
-        not went_back(manifest, info.state, info.config)
+        not discontinuity(state_of(info), state_of(manifest))
         or is_earlier_state(manifest, info)
         or await merged_since(session, manifest, info, log)
     )

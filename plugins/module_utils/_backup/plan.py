@@ -204,7 +204,7 @@ async def _compared(
     name = source.info.name
     if await merged_since(session, before, source.info, target.log):
         return dataclasses.replace(source, merged=True)  # the merge has said which consumers get messages again
-    if went_back(before, source.info.state, source.info.config):
+    if went_back(before, source.info):
         if options.replaces and not options.force:
             raise BackupError(
                 f"Stream {name} was rolled back or recreated: backup {target.path} contains messages up to sequence "

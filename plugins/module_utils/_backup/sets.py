@@ -304,7 +304,9 @@ class SetBackup(AccountBackup):
             return logged_merges(self._session, listed[name], logs.merges(name)) if name in listed else ()
 
         sets = self._writer.sets()
-        self._vanished = vanished_streams(sets, self._previous, live, given_up, self._recovered, configs, merges)
+        self._vanished = vanished_streams(
+            sets, self._previous, live, given_up, self._recovered, configs, merges, self._moment
+        )
         self.advice = {
             name: advised(listed[name].state, configs[name], several=bool(one.others))
             for name, one in self.vanished.items()

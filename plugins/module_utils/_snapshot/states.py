@@ -17,19 +17,21 @@ from .._base.times import parse_ns
 from .._nats.metadata import merged_at
 from .._nats.model import Json, StreamState, is_queue
 from .._nats.unfinished import being_restored
+from .removal import Rules
 
 #: Clocks of servers that led a stream one after the other may differ by this much.
 CLOCKS_NS = 2_000_000_000
 #: A message that nobody is interested in gets its time from a coarse clock, which is at most so far behind.
 COARSE_NS = 1_000_000_000
 Key = tuple[str, str]
+MISSING, RECREATED, BEHIND = "missing", "recreated", "behind"
 
 
 class Traits(t.NamedTuple):
-    """What a configuration says about merges and restores.
+    """What a configuration says about merges, restores and retention.
 
     `merged`: the time of the last merge by an earlier release. `mergeable`: one is possible. `single`: the stream has
-    one replica. `restoring`: see `being_restored`.
+    one replica. `restoring`: see `being_restored`. `rules`: `None` if the configuration is unknown.
     """
 
     merged: int = 0
@@ -37,12 +39,14 @@ class Traits(t.NamedTuple):
     queue: bool = False
     single: bool = False
     restoring: str = ""
+    rules: Rules | None = None
 
 
 def traits_of(config: Json) -> Traits:
     """A mirror must have the sequences of its origin, and a sealed stream must not change."""
     mergeable, single = not (config.get("mirror") or config.get("sealed")), config.get("num_replicas") == 1
-    return Traits(merged_at(config), mergeable, is_queue(config), single, being_restored(config))
+    rules = Rules.of(config) if config else None
+    return Traits(merged_at(config), mergeable, is_queue(config), single, being_restored(config), rules)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,6 +66,7 @@ class State:
     consumers: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     created: int = 0
     traits: Traits = Traits()  # noqa: RUF009  it cannot change
+    bytes: int = 0
 
     @property
     def key(self) -> Key:
@@ -100,6 +105,7 @@ def of_backup(
         consumers,
         time_ns(created),
         traits_of(config or {}),
+        state.bytes,
     )
 
 
@@ -134,6 +140,50 @@ def is_recreated(now: State, before: State) -> bool:
     if now.first_seq == before.first_seq and before.messages and before.first_ts:
         return now.first_ts != before.first_ts
     return now.first_seq <= before.last_seq and bool(before.last_ts) and now.first_ts > before.last_ts + CLOCKS_NS
+
+
+def discontinuity(now: State | None, before: State) -> str:
+    """MISSING, RECREATED or BEHIND if a stream does not continue its earlier state. That need not be a loss."""
+    if now is None:
+        return MISSING
+    if is_recreated(now, before):
+        return RECREATED
+    return BEHIND if now.last_seq < before.last_seq else ""
+
+
+def loss_since(now: State | None, before: State, at_ns: int) -> str:
+    """The `discontinuity`, unless all that it took would be gone anyway. Only this decides what is a loss.
+
+    A missing stream takes its configuration and consumers with it. The exception is an expiring cache in memory: any
+    restart can remove it, so its application creates it.
+    """
+    rules = before.traits.rules
+    cache = rules is not None and rules.in_memory and rules.max_age > 0 and not before.consumers
+    return discontinuity(now, before) if remaining(before, now, at_ns) or (now is None and not cache) else ""
+
+
+def remaining(before: State, now: State | None, at_ns: int) -> int:
+    """The most messages of an earlier state that retention would still keep at a server time (0 if unknown).
+
+    A limit counts only if both configurations have it: a deployment can raise it, and a client that recreates the
+    stream can get it wrong.
+    """
+    rules = [one.traits.rules for one in (before, now) if one and one.traits.rules]
+    if not (before.messages and before.last_ts and before.traits.rules):
+        return before.messages
+    # The header Nats-TTL can exempt a message from max_age. Nobody relies on that in memory.
+    if all(0 < one.max_age <= at_ns - before.last_ts and (one.in_memory or not one.ttl) for one in rules):
+        return 0
+    # A queue makes room again.
+    if now is None or now.traits.queue or not now.messages or now.first_ts <= before.last_ts:
+        return before.messages
+    return 0 if all(_is_full(now, one) for one in rules) else before.messages
+
+
+def _is_full(stream: State, rules: Rules) -> bool:
+    """Whether the stream's messages would have pushed out any older one."""
+    by_size = stream.first_seq > 1 and 0 < rules.max_bytes < stream.bytes + stream.bytes // stream.messages
+    return rules.drops_old and (by_size or 0 < rules.max_msgs <= stream.messages)
 
 
 def on_conflict_for(now: State, backup: State | None = None) -> str:

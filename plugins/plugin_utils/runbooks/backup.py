@@ -59,6 +59,7 @@ if t.TYPE_CHECKING:
 
 #: What the details take from the result of an account, unless it is empty.
 _OF_SET = ("vanished", "with_increments", "consistent")
+_OF_CLUSTER = ("scope", "stray_copies", "differing_replicas", "failed", "error", "msg")
 _RULES = ("last", "hourly", "daily", "weekly", "monthly", "yearly", "days", "within", "recovery_window")
 # The next run may well succeed after these errors.
 _PASSING = (None, "store_unreachable", "store_failed", "locked", "lock_lost", "interrupted")
@@ -131,6 +132,8 @@ class Decision(BaseDecision, total=False):
     keep: dict[str, Keep]
     #: Each place that gets backups, with each account.
     into: list[list[str]]
+    #: The accounts that keep all their sets in this run.
+    unpruned: list[str]
 
 
 class Facts(BaseFacts, total=False):
@@ -175,11 +178,13 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if own["system"]:
         # An account hears only the leader of a stream. The system account hears each copy.
         seen = ask(CLUSTER_INFO, {"streams": False, "sample_interval": comparison.BRIEF}, own["system"])
-        kept = {key: seen[key] for key in ("scope", "stray_copies", "failed", "error", "msg") if key in seen}
+        kept = {key: value for key, value in seen.items() if key in _OF_CLUSTER}
         facts["cluster"] = t.cast("Picture", kept)
         facts.update({"streams": own["streams"], "exclude": own["exclude"], "saved_in": strays.place(own)})
     left_out = _excluded(facts)
     into = [[place, name] for place in (facts["repository"], *facts.get("others", ())) for name in names]
+    # The last backup can already be from the incomplete leader.
+    decision["unpruned"] = sorted(left_out)
     return {**decision, "into": into, "exclude": {name: [*own["exclude"], *left_out.get(name, ())] for name in names}}
 
 
@@ -309,16 +314,21 @@ def decide(facts: Facts) -> Decision:
     return {"plan": plan, "confirmed": True, "emptied": emptied, "given_up": given_up, "labels": labels, "keep": keep}
 
 
-def _stray_streams(facts: Facts) -> list[tuple[str, StrayCopy]]:
-    """The chosen streams whose leaders lack messages of another copy, each with its account as the list has it."""
+def _selected(facts: Facts, result: t.Literal["stray_copies", "differing_replicas"]) -> list[tuple[str, StrayCopy]]:
+    """The entries about the chosen streams, each with its account as the list has it."""
     return [
         (account, one)
-        for one in ran(facts.get("cluster")).get("stray_copies") or ()
+        for one in ran(facts.get("cluster")).get(result) or ()
         for account in facts["accounts"]
         if account in (one["account"], one["account_id"])
-        and one["has_more"]
         and one["stream"] in Selector([one["stream"]], facts["streams"], facts["exclude"])
     ]
+
+
+def _stray_streams(facts: Facts) -> list[tuple[str, StrayCopy]]:
+    """The chosen streams whose leaders lack messages of another replica."""
+    found = (*_selected(facts, "stray_copies"), *_selected(facts, "differing_replicas"))
+    return [(account, one) for account, one in found if one["has_more"]]
 
 
 def _excluded(facts: Facts) -> dict[str, list[str]]:
@@ -421,7 +431,9 @@ def conclude(facts: Facts) -> Draft:
     reasons = filter(None, map(loss.unreadable, (facts.get("seen") or {}).get("results") or ()))
     unchecked += [verdict.because("the newest backup sets", one) for one in reasons]
     behind = _places_behind(facts.get("copies") or (), facts.get("old_copies") or ()) if report.get("failure") else ""
-    return verdict.close(report, broken=[behind], unchecked=unchecked)
+    followers = [one["name"] for _account, one in _selected(facts, "differing_replicas") if not one["has_more"]]
+    replicas = verdict.named("stream_copies_differ", followers) if followers else ""
+    return verdict.close(report, broken=[behind, replicas], unchecked=unchecked)
 
 
 def _draft(facts: Facts) -> Draft:
@@ -464,6 +476,8 @@ def _draft(facts: Facts) -> Draft:
             results.append(result_entry("remove old sets", name, status, _removed(pruned), pruned))
     astray = _stray_streams(facts) if facts.get("runs") else []
     results += [result_entry("back up", one["name"], "failed", one["detail"]) for _account, one in astray]
+    differing = [one for _account, one in _selected(facts, "differing_replicas")] if facts.get("runs") else []
+    warnings += [f"{one['name']}: {one['detail']} {one['remedy']}" for one in differing if not one["has_more"]]
     sent = facts.get("copies") or ()
     old = facts.get("old_copies") or ()
     at_places: list[CopyRun | PruneRun] = [*sent, *old]
@@ -483,14 +497,15 @@ def _draft(facts: Facts) -> Draft:
         report["details"]["listed_places"] = {"accounts": accounts, "places": listed_places}
     report.update({"results": results, "streams": streams, "warnings": warnings, "evidence": evidence})
     report["changed"] = changed or any(one["result"].get("changed") for one in at_places)
-    saves = strays.steps([one for _account, one in astray], str(facts.get("saved_in")))
+    saves = strays.steps([one for _account, one in astray if one not in differing], str(facts.get("saved_in")))
+    saves += [f"# {one['name']}: {one['remedy']}" for one in differing if one["has_more"]]
     if astray:
         # The saved copy comes first: a restore of an earlier backup would be refused.
         gone = {label: path for label, path in gone.items() if all(label != one["name"] for _account, one in astray)}
         names = listing([one["name"] for _account, one in astray], 4)
         text = (
             f"Did not back up {names}: a diverged replica has messages that clients cannot read. Earlier backups "
-            "are kept."
+            "are kept, and the account is not pruned."
         )
         failure = facts.get("failure") or (_failure(bad) if bad else "")
         report.update({"failure": f"{text} {failure}".strip(), "acted": True})

@@ -16,6 +16,7 @@
   loop: "{{ (__backup_there | product(__common_plan.facts.accounts) | list + __backup_direct) | selectattr(0, 'in', __common_plan.facts.thinned) | list }}"
   loop_control:
     loop_var: __backup_old
+  when: __backup_old.1 not in __common_plan.decision.unpruned
   failed_when: false
   vars:
     __backup_copy: "{{ backup_copies | selectattr('dest', 'eq', __backup_old.0) | first }}"
@@ -46,6 +47,7 @@
   loop: "{{ __backup_good | map(attribute='__backup_into.1') | select('in', __common_plan.decision.keep) | list }}"
   loop_control:
     loop_var: __backup_account
+  when: __backup_account not in __common_plan.decision.unpruned
   failed_when: false
   vars:
     __backup_keep: "{{ __common_plan.decision.keep[__backup_account] }}"

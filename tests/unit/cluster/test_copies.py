@@ -14,8 +14,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
     findings,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.build import _distinct_names
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Consumer, Copy
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import traits_of
 
 from unit.mentions import Mentions
 
@@ -24,10 +25,13 @@ from .pictures import group, picture, stream
 THREE = ("n1", "n2", "n3")
 
 
-def look(*copies: tuple[int, int, int], alive: tuple[str, ...] = THREE, ordered: bool = False) -> dict[str, Difference]:
+def look(*copies, alive=THREE, consumers=(), **config) -> dict[str, Difference]:
     """The differences of one stream; its copies on n1 to n3 as first sequence, last sequence, messages."""
     found = {peer_id(name): Copy(*copy) for name, copy in zip(THREE, copies)}
-    one = stream("S", group(3, *THREE, alive=frozenset(alive)), copies=found, ordered=ordered)
+    traits = traits_of({"name": "S", **config})
+    one = replace(
+        stream("S", group(3, *THREE, alive=frozenset(alive)), copies=found, traits=traits), consumers=consumers
+    )
     return {key[1]: value for key, value in differing(picture(THREE, frozenset(alive), (one,))).items()}
 
 
@@ -35,29 +39,56 @@ def look(*copies: tuple[int, int, int], alive: tuple[str, ...] = THREE, ordered:
     "copies",
     [
         ((1, 10, 10), (1, 10, 10), (1, 10, 10)),
-        ((1, 10, 10), (1, 9, 9), (1, 9, 9)),
-        ((1, 10, 10), (2, 10, 9), (1, 9, 9)),
+        ((1, 10, 10), (1, 9, 9), (0, 0, 0)),
+        ((1, 10, 9), (2, 10, 9), (2, 10, 9)),
         ((11, 10, 0), (11, 10, 0), (11, 10, 0)),
     ],
 )
-def test_copies_that_end_elsewhere_are_not_compared(copies: tuple[tuple[int, int, int], ...]) -> None:
+def test_lag_is_no_difference(copies: tuple[tuple[int, int, int], ...]) -> None:
     assert look(*copies) == {}
 
 
-def test_copies_that_end_alike_are_compared_and_the_dead_are_not() -> None:
-    found = look((1, 10, 10), (1, 10, 7), (1, 9, 9))["S"]
-    assert found.offsets == {peer_id("n1"): 3, peer_id("n2"): 0}
+def test_dead_servers_are_not_compared() -> None:
+    assert look((1, 10, 10), (1, 10, 7), (1, 9, 9))["S"].incomplete == {peer_id("n2")}
     assert look((1, 10, 10), (1, 10, 7), (1, 10, 10), alive=("n1", "n3")) == {}
 
 
-def test_a_difference_lasts_where_nothing_changes_or_publishers_add_to_each() -> None:
-    before = look((1, 10, 10), (1, 10, 7), (1, 10, 10))["S"]
-    assert before.lasts(look((1, 10, 10), (1, 10, 7), (1, 10, 10))["S"])
-    assert not before.lasts(look((1, 12, 12), (1, 12, 9), (1, 12, 12))["S"])
-    assert not before.lasts(look((1, 10, 10), (1, 10, 8), (1, 10, 10))["S"])
-    plain = look((1, 10, 10), (1, 10, 7), (1, 10, 10), ordered=True)["S"]
-    assert plain.lasts(look((1, 12, 12), (1, 12, 9), (1, 12, 12), ordered=True)["S"])
-    assert not plain.lasts(look((1, 12, 12), (1, 12, 10), (1, 12, 12), ordered=True)["S"])
+def acknowledged(*floors):
+    workers = (
+        Consumer("APP", "S", "c", True, group(3, *THREE, alive=frozenset(THREE)), ack_floor=floor) for floor in floors
+    )
+    return {"retention": "interest", "consumers": tuple(workers)}
+
+
+HEAD, GAP, AGED = ((1, 10, 10), (7, 10, 4)), ((1, 10, 10), (1, 10, 7)), {"max_age": 1}
+POLLS = {
+    "oldest missing": (HEAD, HEAD, {}, True),
+    "all missing": (((1, 10, 10), (11, 10, 0)),) * 2 + ({}, True),
+    "oldest missing, others overwritten": (HEAD, ((1, 99, 10), (94, 97, 4)), {}, True),
+    "oldest missing and expiring": (HEAD, ((3, 12, 10), (7, 12, 6)), AGED, True),
+    "gap": (GAP, GAP, {}, True),
+    "gap, publishers": (GAP, ((1, 14, 14), (1, 12, 9)), {}, True),
+    "gap, overwritten keys": (GAP, ((1, 50, 10), (1, 50, 7)), {}, True),
+    "gap, expiry": (GAP, ((2, 12, 11), (2, 12, 8)), AGED, True),
+    "jobs missing": (HEAD, HEAD, acknowledged(0, 6), True),
+    "late expiry": (HEAD, HEAD, AGED, False),
+    "slow clock": (HEAD, ((2, 11, 10), (8, 11, 4)), AGED, False),
+    "late acknowledgements": (HEAD, HEAD, acknowledged(6, 6), False),
+    "slow acknowledgements": (GAP, ((1, 12, 10), (1, 12, 7)), acknowledged(0), False),
+    "stalled follower of a full stream": (((1, 10, 10), (7, 16, 10)),) * 2 + ({}, False),
+    "followers of a busy bucket": (((1, 20, 10), (1, 21, 10)), ((1, 30, 10), (1, 31, 10)), {}, False),
+    "gap closes": (GAP, ((1, 10, 10), (1, 10, 8)), {}, False),
+}
+
+
+@pytest.mark.parametrize(("first", "second", "config", "lasts"), POLLS.values(), ids=POLLS)
+def test_the_next_poll_tells_missing_messages_from_timing(first, second, config, lasts):
+    assert look(*first, **config)["S"].lasts(look(*second, **config)["S"]) is lasts
+
+
+def test_the_remedy_names_what_it_deletes_if_no_replica_is_complete():
+    (finding,) = findings(picture(THREE, frozenset(THREE)), look((3, 10, 8), (1, 10, 5), (3, 10, 8)).values())
+    assert finding.remedy == Mentions("deletes", "only on n2", "jetstream_salvage")
 
 
 def test_nothing_is_scaled_while_a_server_is_missing() -> None:

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
     Earlier,
     find_losses,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State, Traits
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State, Traits, traits_of
 
 from unit.mentions import Mentions
 
@@ -177,3 +177,50 @@ def test_consumers() -> None:
     assert found.objects == ("APP > S > b", "APP > S > c")
     assert found.detail == Mentions("b", "ack floor 19", "20")
     assert not find_losses([now(consumers={"a": 10, "b": 20, "c": 1})], [before], [])
+
+
+DRAINED, EMPTY = now(messages=0, first_seq=51, first_ts=0, created=7), State("APP", "S", created=7)
+AGED, RING = {"max_age": 800 * SECOND}, {"max_msgs": 50}
+
+
+@pytest.mark.parametrize(
+    ("then", "later", "lost"),
+    [
+        (AGED, AGED, False),
+        ({"max_age": 801 * SECOND}, AGED, True),
+        (AGED, {"name": "S"}, True),
+        ({}, AGED, True),
+        ({**AGED, "allow_msg_ttl": True}, AGED, True),
+        (RING, RING, False),
+        ({"max_msgs": 51}, RING, True),
+        (RING, {**RING, "discard": "new"}, True),
+        (RING, {**RING, "retention": "workqueue"}, True),
+    ],
+)
+def test_retention_excuses_a_loss_only_if_it_is_certain(then, later, lost):
+    backup = dataclasses.replace(BACKUP, state=now(traits=traits_of(then)))
+    live = now(first_ts=900 * SECOND, last_ts=950 * SECOND, traits=traits_of(later))
+    found = find_losses([live], [backup], [], at_ns=1000 * SECOND)
+    assert words(*found) == ["stream_recreated" if lost else "stream_reset"]
+
+
+def test_older_evidence_does_not_count_once_a_backup_shows_the_queue_drained():
+    busy, drained = Earlier(now(created=7), 500.0, BACKUP.path), Earlier(DRAINED, 1000.0, BACKUP.path)
+
+    def older(_key, test, _since=0.0):
+        return next((one for one in (drained, busy) if test(one.state)), None)
+
+    saved = Earlier(busy.state, 400.0, proves=True)
+    assert words(*find_losses([EMPTY], [drained], [saved], older=older)) == ["stream_reset"]
+
+
+def test_a_saved_state_does_not_hide_what_the_next_backup_reports():
+    (found,) = find_losses([EMPTY], [BACKUP], [Earlier(DRAINED, 2000.0, proves=True)])
+    assert (found.id, found.backup) == ("stream_behind", BACKUP.path)
+
+
+def test_an_empty_backup_is_not_advised_for_later_messages():
+    later = Earlier(now(messages=3, first_seq=51, last_seq=53, first_ts=1500 * SECOND, last_ts=1600 * SECOND), 2000.0)
+    (found,) = find_losses([EMPTY], [Earlier(DRAINED, 1000.0, BACKUP.path)], [later])
+    assert (found.id, found.backup) == ("stream_behind", "")
+    assert "3 messages" in found.detail

@@ -57,6 +57,7 @@ findings:
   stream_recreated: test_losses.py::test_a_disk_that_came_back_empty
   stream_replica_absent: test_words_cut_groups.py::test_a_server_that_was_never_told_of_a_stream
   stream_replica_behind: test_words_through_each.py::test_one_of_three_is_dead
+  stream_reset: test_gone_anyway.py::test_backup_and_assess_agree
   stream_single_copy: test_words_through_each.py::test_before_a_loss
   stream_sourcing_stalled: test_stalled_sourcing.py::test_a_stall_is_reported_until_a_new_leader_resumes
   streams_not_listed: test_words_cut_groups.py::test_a_server_that_does_not_list_its_streams

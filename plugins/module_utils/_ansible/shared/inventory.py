@@ -39,6 +39,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, OptionsError
 from ..._nats.model import StreamState
 from ..._nats.options import Options, make_options
+from ..._repository.checks.compare import state_of
 from ..._repository.checks.files import find_data, read_backup_json
 from ..._repository.errors import InvalidBackupError, PathError
 from ..._repository.local import merge_log
@@ -305,8 +306,7 @@ def _known(path: str, account: str, merges: Merges | None = None) -> tuple[Known
 def of_manifest(manifest: Manifest, path: str, account: str, merges: Merges | None = None) -> KnownBackup:
     """What a manifest shows. `account` counts if it names none. `merges`: given for the backup of lost messages."""
     account, stream = manifest.account or account, manifest.stream
-    durable = [one for one in manifest.consumers if one.config.get("durable_name")]
-    floors = {one.name: int(one.ack_floor.get("stream_seq") or 0) for one in durable}
+    state = state_of(manifest, account)
     consumers = {one.name: int(one.delivered.get("stream_seq") or 0) for one in manifest.consumers}
     later = {one.backup for one in merges or () if one.at > parse_ns(manifest.started_at)}
     return KnownBackup(
@@ -317,8 +317,8 @@ def of_manifest(manifest: Manifest, path: str, account: str, merges: Merges | No
         int(manifest.config.get("num_replicas") or 1),
         manifest.state.last_seq,
         consumers,
-        frozenset(consumers.keys() - floors.keys()),
-        of_backup(account, stream, manifest.state, floors, manifest.created, manifest.config),
+        frozenset(consumers.keys() - state.consumers.keys()),
+        state,
         protected=merges is not None and not any(one.completes(manifest) for one in merges),
         bypassed=bool(later) and merge_log.backup_id(manifest) not in later,
     )

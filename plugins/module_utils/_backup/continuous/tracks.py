@@ -67,7 +67,7 @@ class Track:
         """Whether the stream lacks messages that its newest backup has."""
         if self.seen and self.seen[0] == info.created and info.state.last_seq >= self.seen[2].last_seq:
             return False
-        return self.manifest is not None and went_back(self.manifest, info.state, info.config)
+        return self.manifest is not None and went_back(self.manifest, info)
 
     def waits(self, now: float) -> bool:
         """Whether its next backup is put off."""

@@ -4,8 +4,7 @@
 
 """Streams that lost messages since a backup or an earlier picture; pure.
 
-The first and the last sequence of a stream never go back, and a sequence keeps its time. If one of these rules is
-broken, stored messages are gone, even if all servers report that they are healthy.
+Servers call such a stream healthy. `loss_since` decides what is a loss; this file chooses the evidence and the remedy.
 """
 
 from __future__ import annotations
@@ -16,10 +15,21 @@ import typing as t
 
 from ..._base.paths import is_transient
 from ..._base.text import count, sequences
-from ..._snapshot.states import Key, State, gained_older, is_recreated, on_conflict_for
+from ..._snapshot.states import (
+    BEHIND,
+    RECREATED,
+    Key,
+    State,
+    discontinuity,
+    gained_older,
+    is_recreated,
+    loss_since,
+    on_conflict_for,
+    remaining,
+)
 from .. import commands
 from ..picture.holdings import moment
-from .finding import CRITICAL, WARNING, Finding
+from .finding import CRITICAL, INFO, WARNING, Finding
 
 _GRAVITY = ("stream_lost", "stream_recreated", "stream_behind")
 
@@ -90,12 +100,14 @@ def find_losses(
     known_elsewhere: t.Container[Key] = (),
     unlisted: str = "",
     accepted: t.Iterable[Accepted] = (),
+    at_ns: int = 0,
 ) -> list[Finding]:
     """The losses of all streams that `backups` (the newest of each) and the `last` picture know.
 
     `older` finds losses that came before the newest backup, and what brings them back. `known_elsewhere`: streams
     without a live copy that another finding names already. `unlisted`: names of live servers that did not list their
     streams. `last_merge`: the time of a stream's last merge, which can have moved its consumers back.
+    `at_ns`: the server time.
     """
     present = {one.key: one for one in live}
     sources: dict[Key, list[Earlier]] = {}
@@ -109,20 +121,43 @@ def find_losses(
         now = present.get(key)
         if is_transient(key[1]) or (now is None and key in known_elsewhere):
             continue
-        losses = [loss for loss in (_loss(now, one) for one in _of_one_history(now, earlier)) if loss is not None]
+        evidence = [one for one in _of_one_history(now, earlier) if not _is_superseded(one, earlier)]
+        losses = [loss for one in evidence if (loss := _loss(now, one, at_ns))]
+        reset = [] if losses else [one for one in evidence if _is_reset(now, one)]
         if now is not None and not losses:
-            losses = _before_newest(now, earlier, older)
+            losses = _before_newest(now, earlier, older, at_ns)
         losses = [loss for loss in losses if not any(_covers(one, loss, now) for one in confirmed)]
         if losses:
             groups = _by_incarnation(losses) if now is None or now.traits.mergeable else [losses]
             # A replacement would undo the restore before it, or discard what an interrupted merge has saved.
             merges = len(groups) > 1 or key in unfinished or any(one.earlier.bypassed for one in losses)
             for group in groups:
-                backup = _best_backup(now, group, earlier, older)
+                backup = _best_backup(now, group, earlier, older, at_ns)
                 found.append(_finding(now, group, backup, unlisted, compared=compared, merges=merges))
+        elif reset:
+            found.append(_reset(max(reset, key=lambda one: one.taken)))
         elif now is not None:
             found.extend(_consumers(now, earlier, last_merge))
     return found
+
+
+def _is_superseded(saved: Earlier, earlier: list[Earlier]) -> bool:
+    """Whether a later backup shows that the messages of a saved cluster state had left the stream in the usual way."""
+    return not saved.path and any(
+        one.taken > saved.taken and one.state.first_seq > saved.state.last_seq for one in earlier
+    )
+
+
+def _is_reset(now: State | None, earlier: Earlier) -> bool:
+    return bool(discontinuity(now, earlier.state)) and not (now and _may_be_merged(now, earlier))
+
+
+def _reset(earlier: Earlier) -> Finding:
+    detail = (
+        f"The stream was reset or removed after {earlier.source}. No message from that time would still exist. "
+        "Whether it held later messages is unknown."
+    )
+    return Finding("stream_reset", INFO, (earlier.state.label,), detail, "There is nothing to restore.")
 
 
 def _unfinished(key: Key) -> Finding:
@@ -148,9 +183,11 @@ def _ended_before(backup: Earlier, later: Earlier) -> bool:
     return later.protected or is_recreated(later.state, backup.state) or later.state.last_seq < backup.state.last_seq
 
 
-def _best_backup(now: State | None, losses: list[_Loss], earlier: list[Earlier], older: Older) -> Earlier | None:
+def _best_backup(
+    now: State | None, losses: list[_Loss], earlier: list[Earlier], older: Older, at_ns: int
+) -> Earlier | None:
     wanted = max((loss.earlier.state for loss in losses), key=lambda one: one.last_seq)
-    helps = functools.partial(_helps, now=now, wanted=wanted)
+    helps = functools.partial(_helps, now=now, wanted=wanted, at_ns=at_ns)
     own = [loss.earlier for loss in losses]
     found = [one for one in earlier if one.path and (helps(one.state) or (one.bypassed and one in own))]
     return max(found, key=lambda one: (one in own, one.state.last_seq), default=None) or older(wanted.key, helps)
@@ -159,24 +196,29 @@ def _best_backup(now: State | None, losses: list[_Loss], earlier: list[Earlier],
 def _may_be_merged(now: State, earlier: Earlier) -> bool:
     """Whether a merge explains the old messages that a stream has gained. The next backup checks its messages.
 
-    A replicated stream gets a new creation time from a merge. With the same one, an outdated replica has taken over.
+    A replicated stream gets a new creation time from a merge. With the same one, another replica has taken over:
+    a more complete one if the last message is the same, and otherwise possibly an outdated one.
     """
-    restored = now.traits.single or now.created != earlier.state.created
-    return restored and not earlier.protected and gained_older(now, earlier.state, int(earlier.taken * 1e9))
+    before = earlier.state
+    repaired = now.created != 0 and (now.last_seq, now.last_ts) == (before.last_seq, before.last_ts)
+    explained = repaired or now.traits.single or now.created != before.created
+    return explained and not earlier.protected and gained_older(now, before, int(earlier.taken * 1e9))
 
 
-def _before_newest(now: State, earlier: list[Earlier], older: Older) -> list[_Loss]:
+def _before_newest(now: State, earlier: list[Earlier], older: Older, at_ns: int) -> list[_Loss]:
     """The loss of a stream that was backed up after it had come back empty.
 
     An older set then has more of the same stream. A picture can prove that the sets before it do not.
     """
+    taken_ns = int(max(one.taken for one in earlier) * 1e9)
 
-    def lost(before: State) -> bool:
+    def ended(before: State) -> bool:
         same = before.created != 0 and before.created == now.created
-        return same and _loss(now, Earlier(before, max(one.taken for one in earlier))) is not None
+        # If the stream gained old messages, the backup that followed has checked them.
+        return same and bool(discontinuity(now, before)) and not gained_older(now, before, taken_ns)
 
-    found = older(now.key, lost, max((one.taken for one in earlier if one.proves), default=0.0))
-    loss = _loss(now, found) if found else None
+    found = older(now.key, ended, max((one.taken for one in earlier if one.proves), default=0.0))
+    loss = _loss(now, found, at_ns) if found else None
     return [loss] if loss else []
 
 
@@ -189,14 +231,24 @@ def _of_one_history(now: State | None, earlier: list[Earlier]) -> list[Earlier]:
     pictured = [one.state for one in earlier if one.proves]
     if now is None or not pictured or is_recreated(now, pictured[0]):
         return earlier
-    return [one for one in earlier if not (one.path and is_recreated(one.state, pictured[0]))]
+    others = [one for one in earlier if one.path and is_recreated(one.state, pictured[0])]
+    # An ancestor of a drained stream also begins earlier, and is the only evidence left.
+    return [
+        one
+        for one in earlier
+        if one not in others or not (pictured[0].messages or discontinuity(pictured[0], one.state))
+    ]
 
 
-def _helps(backup: State, now: State | None, wanted: State) -> bool:
+def _helps(backup: State, now: State | None, wanted: State, at_ns: int) -> bool:
     """Whether a backup has lost messages: it is of the same stream, and has more of it than the live one."""
+    if now is None and not remaining(wanted, now, at_ns):
+        return True  # only the configuration and the consumers are missing
     if not backup.last_seq or is_recreated(backup, wanted):
         return False
-    return now is None or is_recreated(now, wanted) or backup.last_seq > now.last_seq
+    if now is None:
+        return True
+    return remaining(backup, now, at_ns) > 0 and (is_recreated(now, wanted) or backup.last_seq > now.last_seq)
 
 
 def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
@@ -214,22 +266,22 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
     return not is_recreated(now, then)
 
 
-def _loss(now: State | None, earlier: Earlier) -> _Loss | None:
+def _loss(now: State | None, earlier: Earlier, at_ns: int) -> _Loss | None:
     before = earlier.state
+    kind, affected = loss_since(now, before, at_ns), remaining(before, now, at_ns)
     if now is None:
-        return _Loss("stream_lost", earlier, before.messages, "No live server has the stream.")
+        return _Loss("stream_lost", earlier, affected, "No live server has the stream.") if kind else None
     # A queue can have finished all jobs that would show it.
-    hidden = earlier.bypassed and now.traits.queue and now.first_seq > before.last_seq
-    if hidden or (is_recreated(now, before) and not _may_be_merged(now, earlier)):
+    hidden = affected and earlier.bypassed and now.traits.queue and now.first_seq > before.last_seq
+    if hidden or (kind == RECREATED and not _may_be_merged(now, earlier)):
         detail = (
             f"The stream no longer has its original messages up to sequence {before.last_seq}. It was recreated "
             "or rolled back, and then received new messages."
         )
-        return _Loss("stream_recreated", earlier, before.messages, detail)
-    if now.last_seq < before.last_seq:
-        affected = min(before.messages, before.last_seq - now.last_seq)
+        return _Loss("stream_recreated", earlier, affected, detail)
+    if kind == BEHIND:
         detail = f"The stream's last sequence dropped from {before.last_seq} to {now.last_seq}."
-        return _Loss("stream_behind", earlier, affected, detail)
+        return _Loss("stream_behind", earlier, min(affected, before.last_seq - now.last_seq), detail)
     return None
 
 
@@ -239,17 +291,22 @@ def _finding(
     """One finding for a stream: its most serious loss, where its messages are, and the command that restores them."""
     worst = min(losses, key=lambda one: (_GRAVITY.index(one.word), -one.affected))
     before = worst.earlier.state
-    detail = f"{worst.detail} Lost: {count(worst.affected, 'message')}, compared with {worst.earlier.source}."
+    lost = count(worst.affected, "message") if worst.affected else "its configuration and consumers"
+    detail = f"{worst.detail} Lost: {lost}, compared with {worst.earlier.source}."
     if now is None and unlisted:
         detail += f" The stream may be on {unlisted}, which returned no stream list."
     end = max(one.earlier.state.last_seq for one in losses)
     confirm = _confirm_command(before, [] if now else [one.earlier for one in losses])
     give_up = f"If this was intentional, accept the loss: {confirm}."
     if backup is None:
-        detail += " No backup contains the lost messages." if compared else " No backup was compared."
+        detail += (
+            f" No backup contains {'the lost messages' if worst.affected else 'them'}."
+            if compared
+            else " No backup was compared."
+        )
         return Finding(worst.word, CRITICAL, (before.label,), detail, give_up)
     detail += f" Backup {backup.path} covers the stream up to sequence {backup.state.last_seq}."
-    if end > backup.state.last_seq:
+    if worst.affected and end > backup.state.last_seq:
         detail += f" No backup covers the later {sequences([(backup.state.last_seq + 1, end)])}."
     how, there = "merge" if merges else on_conflict_for(now, backup.state) if now else "", ""
     if now and now.messages:

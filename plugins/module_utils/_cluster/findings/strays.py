@@ -135,9 +135,16 @@ def _log_lengths(picture: Picture, peers: t.Iterable[str]) -> tuple[int, list[in
     return logs.get(picture.meta.leader, 0) if picture.meta else 0, [logs.get(peer, 0) for peer in peers]
 
 
+class _Observation(t.Protocol):
+    def lasts(self, now: t.Any) -> bool: ...
+
+
+_Seen = t.TypeVar("_Seen", bound=_Observation)
+
+
 async def lasting(
-    watch: Watch, picture: Picture, find: t.Callable[[Picture], t.Awaitable[dict[Key, Stray]]], interval: float
-) -> tuple[dict[Key, Stray], Picture]:
+    watch: Watch, picture: Picture, find: t.Callable[[Picture], t.Awaitable[dict[Key, _Seen]]], interval: float
+) -> tuple[dict[Key, _Seen], Picture]:
     """What `find` finds in `picture` and further looks confirm, and the last look. Without an `interval`, nothing."""
     found = await find(picture) if interval else {}
     for pause in _PAUSES:

@@ -105,6 +105,11 @@ class Picture:
         return ", ".join(sorted(self.server(peer).label for peer in peers)) or "none"
 
     @property
+    def server_time_ns(self) -> int:
+        """`taken` on the slowest clock of the live servers."""
+        return int((self.taken + min((one.clock_skew for one in self.servers if one.alive), default=0.0)) * 1e9)
+
+    @property
     def ambiguous(self) -> bool:
         """Whether several domains answer, and the user did not choose one."""
         return bool(self.other_domains) and not self.domain_asked
@@ -208,6 +213,7 @@ def of_live(stream: Stream | StreamView) -> State:
         {one.name: one.ack_floor for one in stream.consumers if one.durable},
         time_ns(stream.created),
         stream.traits,
+        stream.bytes,
     )
 
 

@@ -150,7 +150,7 @@ async def _plan_again(
         remedy = "The stream is then backed up, deleted, and restored with the new configuration."
         raise refused(plan.name, f"{text} {remedy}", error="update_impossible")
     left = None if rules.force else await unfinished(js, plan.name, rules.safety)
-    if left is not None and left.manifest and went_back(left.manifest, live.state, live.config):
+    if left is not None and left.manifest and went_back(left.manifest, live):
         text = f"another client created it after an earlier run had deleted it. Its old messages are in {left.address}."
         remedy = "Restore that safety backup with on_conflict: merge, or set force to continue without them."
         raise refused(plan.name, f"{text} {remedy}", error="restore_unfinished")

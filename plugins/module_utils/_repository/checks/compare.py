@@ -12,7 +12,7 @@ from ..._nats import metadata
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from ..._nats.normal import EMPTY, Change, consumer_changes, stream_changes
 from ..._nats.unfinished import HOLD, application_config, application_consumer
-from ..._snapshot.states import is_recreated, of_backup, on_conflict_for, traits_of
+from ..._snapshot.states import State, loss_since, of_backup, on_conflict_for, time_ns, traits_of
 from ..manifest import ConsumerRecord, Manifest, sequences
 
 _STATE = ("messages", "first_seq", "last_seq", "first_ts", "last_ts", "bytes")
@@ -98,14 +98,22 @@ def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[
     return _same_consumers(manifest.consumers, consumers or ())
 
 
-def went_back(manifest: Manifest, state: StreamState, config: Json | None = None) -> bool:
-    """Whether a stream with this state and configuration no longer has messages that its backup has.
+def state_of(one: Manifest | StreamInfo, account: str = "") -> State:
+    """A backup or a live stream, as `_snapshot.states` compares them."""
+    name, consumers = (one.stream, one.consumers) if isinstance(one, Manifest) else (one.config.get("name", ""), ())
+    durable = (each for each in consumers if each.config.get("durable_name"))
+    floors = {each.name: int(each.ack_floor.get("stream_seq") or 0) for each in durable}
+    return of_backup(account, name, one.state, floors, one.created, one.config)
 
-    The last sequence of a stream never falls: neither a purge nor a limit changes it.
-    """
-    before = of_backup("", "", manifest.state, {}, config=manifest.config)
-    now = of_backup("", "", state, {}, config=config)
-    return bool(before.messages) and (now.last_seq < before.last_seq or is_recreated(now, before))
+
+def went_back(manifest: Manifest, info: StreamInfo) -> bool:
+    """`loss_since` for a live stream and its backup."""
+    return bool(loss_since(state_of(info), state_of(manifest), time_ns(info.answered_at)))
+
+
+def is_missed(manifest: Manifest, at: str) -> bool:
+    """`loss_since` for the backup of a stream that does not exist at the server time `at`."""
+    return bool(loss_since(None, state_of(manifest), time_ns(at)))
 
 
 def advised(state: StreamState, config: Json, backup: Manifest | None = None, *, several: bool = False) -> str:

@@ -15,10 +15,10 @@ import typing as t
 
 from ..._nats.metadata import last_merge
 from ..._nats.model import Json, StreamInfo, is_queue
-from ..._snapshot.states import CLOCKS_NS, time_ns
+from ..._snapshot.states import CLOCKS_NS, remaining, time_ns
 from ..local.merge_log import Merges, backup_id
 from ..manifest import Manifest
-from .compare import went_back
+from .compare import state_of, went_back
 
 _REMOVING = ("max_msgs", "max_bytes", "max_age", "max_msgs_per_subject", "allow_rollup_hdrs", "allow_msg_ttl")
 
@@ -67,22 +67,26 @@ class Recovery:
         return any(one.recreated and not one.complete_until for one in later)
 
     @property
+    def _is_obsolete(self) -> bool:
+        return not remaining(state_of(self.backup), state_of(self.stream), time_ns(self.stream.answered_at))
+
+    @property
     def shows_loss(self) -> bool:
         """Whether a loss is evident, although no earlier run has recorded one."""
-        return self.was_partial or went_back(self.backup, self.stream.state, self.stream.config)
+        return (self.was_partial and not self._is_obsolete) or went_back(self.backup, self.stream)
 
     def is_complete(self, find_overlap: FindOverlap) -> bool:
-        """Whether the stream got back all messages of the backup after a loss. Only this releases a protected set."""
+        """Whether the backup has nothing left to return after a loss. Only this releases a protected set."""
         backup, state, config = self.backup, self.stream.state, self.stream.config
         first_ns, last_ns = time_range(backup)
         # A merge leaves the backup's sequences to its messages. So a record that says otherwise is from a rehearsal.
         reused = state.messages and state.first_seq <= backup.state.last_seq and time_ns(state.first_ts) > last_ns
-        if not backup.state.messages or (not reused and any(one.completes(backup) for one in self.merges)):
+        if self._is_obsolete or (not reused and any(one.completes(backup) for one in self.merges)):
             return True
         # Release 1.1.0 noted merges in the stream's metadata. The time of the last message identifies their backup.
         note = last_merge(config)
         noted = note.time_ns > time_ns(backup.started_at)
-        if noted and note.whole_ns == last_ns and not went_back(backup, state, config):
+        if noted and note.whole_ns == last_ns and not went_back(backup, self.stream):
             return True
         may_lack_some = self._may_have_removed_some() and not (self._own_merges or noted)
         if not state.messages or time_ns(state.first_ts) > (last_ns if may_lack_some else first_ns):

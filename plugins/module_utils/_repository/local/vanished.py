@@ -13,9 +13,10 @@ from ..._base.notes import Note
 from ..._base.text import listing
 from ..._base.times import now
 from ..._nats.model import Json, StreamInfo, StreamState
+from ..checks.compare import is_missed
 from ..checks.recovery import Recovery
 from ..errors import InvalidBackupError
-from ..manifest import load_manifest
+from ..manifest import Manifest, load_manifest
 from ..selection import Selector
 from .merge_log import Merges
 from .set_file import Vanished
@@ -31,13 +32,14 @@ def vanished_streams(
     recovered: t.Container[tuple[str, str]] = (),
     configs: t.Mapping[str, Json] | None = None,
     merges: t.Callable[[str], Merges] = lambda _stream: (),
+    at: str = "",
 ) -> dict[str, Vanished]:
     """The vanished streams to note in the next set, after the set `previous`.
 
     `live`: the states of the account's streams; `None` for one that did not answer. `recovered`: streams, each with
     a set whose messages it has again. `given_up`: globs of losses that a person confirmed; their entries go with the
     last set that has their backup. Until then, old pictures of the cluster can still name them.
-    `configs`, `merges`: the configurations and logged merges of the streams in `live`.
+    `configs`, `merges`: the configurations and logged merges of the streams in `live`. `at`: the server time.
     """
     if previous is None or previous.about is None:
         return {}
@@ -48,12 +50,14 @@ def vanished_streams(
         was, state, exists = previous.about.vanished.get(name), live.get(name), name in live
         if was and state is not None:
             was = was.without([one for one in was.sets if one not in there or (name, one) in recovered])
+        elif was and not (exists or was.given_up):
+            was = was.without([one for one in was.sets if one in there and not _is_missed(there[one], name, at)])
         if was:
             found[name] = dataclasses.replace(was, exists=exists)
-        info = None if state is None else StreamInfo((configs or {}).get(name, {}), state, "")
+        info = None if state is None else StreamInfo((configs or {}).get(name, {}), state, "", answered_at=at)
         if name not in kept or (exists and (info is None or not _lacks(previous, name, info, merges(name)))):
             continue
-        if (name, previous.name) in recovered:
+        if (name, previous.name) in recovered or not (exists or _is_missed(previous, name, at)):
             continue
         if was is None or was.given_up:
             found[name] = Vanished(previous.name, moment, exists=exists)
@@ -74,13 +78,22 @@ def _digest(one: BackupSet | None, stream: str) -> str:
     return member.digest if member else ""
 
 
-def _lacks(one: BackupSet, stream: str, info: StreamInfo, merges: Merges) -> bool | None:
-    """Whether a stream in this state lacks messages that its backup in a set has; `None` if that cannot be read."""
+def _manifest(one: BackupSet, stream: str) -> Manifest | None:
     try:
-        manifest = load_manifest(directory_of(one.path, stream))
+        return load_manifest(directory_of(one.path, stream))
     except InvalidBackupError:
         return None
-    return Recovery(manifest, info, merges).shows_loss if manifest else None
+
+
+def _lacks(one: BackupSet, stream: str, info: StreamInfo, merges: Merges) -> bool:
+    """Whether a stream in this state is known to lack messages that its backup in a set has."""
+    manifest = _manifest(one, stream)
+    return manifest is not None and Recovery(manifest, info, merges).shows_loss
+
+
+def _is_missed(one: BackupSet, stream: str, at: str) -> bool:
+    manifest = _manifest(one, stream)
+    return manifest is None or is_missed(manifest, at)
 
 
 def unconfirmed(one: BackupSet | None) -> dict[str, Vanished]:

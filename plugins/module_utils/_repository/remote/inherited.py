@@ -22,7 +22,7 @@ from ..._snapshot.errors import FormatError
 from ..._store.place import StoreError, ignoring
 from ..._store.store import Store
 from ..checks.backup import inspect
-from ..checks.compare import advised
+from ..checks.compare import advised, is_missed
 from ..checks.recovery import FindOverlap, Overlap, Recovery, time_range
 from ..errors import BackupError, InvalidBackupError
 from ..local import merge_log
@@ -165,6 +165,8 @@ class Heir:
                 recovery = Recovery(old, info, merges)
                 was_lost = stream in recorded or label in labels or recovery.shows_loss
                 lacks = was_lost and not recovery.is_complete(find_overlap)
+            elif lacks:
+                lacks = is_missed(old, max((one.finished_at for one in newest.values()), default=""))
             if lacks:
                 labels.write(label)
                 lost.append(stream)

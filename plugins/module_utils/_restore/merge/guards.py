@@ -29,7 +29,8 @@ def require_consent(plan: MergePlan, job: RestoreJob) -> None:
 
     If nothing else is missing, these limits have removed them in the usual way. Then there is nothing to merge.
     """
-    if not plan.choice.removed or job.options.allow_data_loss or not (plan.returning or plan.history.offset):
+    missing = plan.returning or (plan.history.offset and not plan.is_obsolete)
+    if not plan.choice.removed or job.options.allow_data_loss or not missing:
         return
     raise RestoreError(
         f"Cannot merge stream {plan.name}: {removed_text(plan)}. {_UNTOUCHED} Raise the limit on the stream or in "

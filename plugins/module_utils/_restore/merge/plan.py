@@ -22,7 +22,7 @@ from ..._nats.listing import is_only_a_name
 from ..._nats.metadata import last_merge, merged_at, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue
 from ..._repository.checks.backup import Backup
-from ..._repository.checks.compare import DIFFERED
+from ..._repository.checks.compare import DIFFERED, state_of
 from ..._repository.checks.recovery import removes_messages
 from ..._repository.errors import RestoreError
 from ..._repository.local.chain import chained, summed
@@ -31,7 +31,7 @@ from ..._repository.manifest import ConsumerRecord, SourceRecord, sequences
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.report import SnapshotConsumer, SnapshotReport
-from ..._snapshot.states import time_ns
+from ..._snapshot.states import of_backup, remaining, time_ns, traits_of
 from ..job import RestoreJob
 from ..live.consumers import wait_for_consumers
 from ..model import with_options
@@ -100,7 +100,24 @@ class MergePlan:
     @property
     def rewrites(self) -> bool:
         """Whether the stream has to be sent again. With new sequences, a lost consumer cannot simply be created."""
-        return bool(self.returning or (self.history.offset and self.lost) or any(one.gets for one in self.placed))
+        renumbers = self.history.offset and (self.lost or self._would_still_look_lost)
+        return bool(self.returning or renumbers or any(one.gets for one in self.placed))
+
+    @property
+    def is_obsolete(self) -> bool:
+        """Whether retention would have removed all messages of the backup by now, even without a loss."""
+        backup, info = self.question.stored.backup, self.question.info
+        before = of_backup("", "", backup.state, {}, config=backup.config)
+        return not remaining(before, state_of(info), time_ns(info.answered_at))
+
+    @property
+    def _is_complete(self) -> bool:
+        return self.choice.selected == self.choice.held.count and not self.choice.removed
+
+    @property
+    def _would_still_look_lost(self) -> bool:
+        """Only the messages show that keys were overwritten, so backups report a loss while sequences are reused."""
+        return self._is_complete and traits_of(self.config).mergeable and not self.is_obsolete
 
     @property
     def lost(self) -> list[ConsumerRecord]:
@@ -120,7 +137,6 @@ class MergePlan:
     def record(self, target: str) -> MergeRecord:
         """For the merge log. It has no time yet."""
         stored = self.question.stored
-        complete = self.choice.selected == self.choice.held.count and not self.choice.removed
         redelivered = self.returning.joined(self.redelivered) if self.consumers.redeliver else Ranges()
         return MergeRecord(
             target,
@@ -131,7 +147,7 @@ class MergePlan:
             recreated=self.consumers.recreated,
             returned=self.returning.moved(-stored.shift),
             redelivered=redelivered.moved(-stored.shift),
-            complete_until=(time_ns(stored.snapshot.state.last_ts) or stored.backup.newest) if complete else 0,
+            complete_until=(time_ns(stored.snapshot.state.last_ts) or stored.backup.newest) if self._is_complete else 0,
         )
 
     async def with_live(self, live: Live) -> MergePlan:

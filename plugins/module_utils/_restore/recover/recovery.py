@@ -201,7 +201,7 @@ class Recovery:
     def _left(self, name: str, status: str, live: t.Mapping[str, StreamInfo]) -> Recovered:
         """The result for a stream that a person has to decide about."""
         manifest, info, reason = self._known[name], live.get(name), _REASONS[status]
-        if info is None or not went_back(manifest, info.state, info.config):
+        if info is None or not went_back(manifest, info):
             return self._of(name, status, live, reason=reason)
         backup = f"{self._record.repository.address_of(self._directory(name))}/{name}"
         how = advised(info.state, info.config, manifest)

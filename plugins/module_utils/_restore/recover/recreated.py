@@ -41,7 +41,7 @@ def compare_with_backup(manifest: Manifest, live: StreamInfo | None, *, merged: 
     merged |= merged_at(live.config) >= max(merged_at(manifest.config), 1)
     if not (merged or same_birth(manifest.created, live.created)):
         return OTHER
-    if live.state.last_seq >= manifest.state.last_seq and not went_back(manifest, live.state, live.config):
+    if live.state.last_seq >= manifest.state.last_seq and not went_back(manifest, live):
         return INTACT
     return BEHIND if live.state.last_seq else RECREATED
 

@@ -143,6 +143,7 @@ class StrayCopy(t.TypedDict, total=False):
     live_messages: int
     last_ns: int
     has_more: bool
+    remedy: str
     detail: str
 
 
@@ -179,6 +180,7 @@ class Picture(Result, total=False):
     findings: list[Finding]
     only_on_dead: list[Holding]
     stray_copies: list[StrayCopy]
+    differing_replicas: list[StrayCopy]
     simulation: Simulation
 
 
