@@ -90,7 +90,7 @@ async def _mirror(context: Context, repository: Repository | None) -> Outcome:
         wanted = Wanted(params["streams"], params["exclude"], params["name_format"], link, choices, ignored)
         bucket = SiteBucket(js, params["bucket"])
         seeds: Seeds | None = None
-        parallel = js.line.parallel_restores(js.clustered)
+        parallel = js.parallel_restores
         if repository:
             seeds = RepositorySeeds(
                 repository, await asyncio.to_thread(repository.open_set, "latest"), parallel=parallel

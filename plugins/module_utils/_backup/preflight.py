@@ -129,7 +129,11 @@ def server_of(js: JetStream, source: Source) -> Json:
     info, line = {**js.connection.info, "fence": source.fence}, js.line_of(source.info)
     if line.version != Line.of(str(info.get("version"))).version:
         info["version"] = str(line)
-    return {key: info.get(key) for key in ("version", "server_name", "cluster", "domain", "fence") if info.get(key)}
+    # In a super-cluster, the stream can live in another cluster than the connected server.
+    own = info["stream_cluster"] = (source.info.cluster or {}).get("name")
+    info["super_cluster"] = len(js.servers.clusters) > 1 or (bool(own) and not js.linked and own != info.get("cluster"))
+    keys = ("version", "server_name", "cluster", "domain", "fence", "stream_cluster", "super_cluster")
+    return {key: info.get(key) for key in keys if info.get(key)}
 
 
 def clock_notes(infos: Iterable[StreamInfo]) -> tuple[Note, ...]:

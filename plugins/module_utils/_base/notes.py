@@ -15,6 +15,7 @@ from .text import and_more, listing
 Kind = t.Literal[
     "backup_suspect",
     "clients_must_move",
+    "cluster_differs",
     "configuration_changed",
     "consumer_changed",
     "consumer_missing",
@@ -65,6 +66,7 @@ KINDS: tuple[str, ...] = t.get_args(Kind)
 Notice = t.Literal[
     "check_not_saved",
     "clock_skew",
+    "cluster_unknown",
     "consumer_idle",
     "data_lost",
     "declaration_ignored",

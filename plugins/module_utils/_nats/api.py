@@ -34,6 +34,7 @@ from .errors import (
 )
 from .leafnodes import Link
 from .model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo
+from .own_subjects import OwnSubjects
 from .pages import read_pages
 from .release_lines import Line
 from .servers import PING, Survey
@@ -82,6 +83,7 @@ class JetStream:
         self.permissions: Json = {}
         self.knows_user = False
         self.link = Link(self)
+        self.own_subjects = OwnSubjects()
 
     @property
     def line(self) -> Line:
@@ -116,6 +118,13 @@ class JetStream:
         return bool(info.get("cluster")) and (info["cluster"] != info.get("server_name") or "connect_urls" in info)
 
     @property
+    def parallel_restores(self) -> int:
+        """How many restores may run at once. A standalone server can have a cluster name too, but no peers."""
+        clusters = [one.cluster for one in self.servers.found.values() if one.cluster]
+        routed = not self.linked and "connect_urls" in self.connection.info
+        return self.line.parallel_restores(self.clustered and (routed or len(set(clusters)) < len(clusters)))
+
+    @property
     def imported(self) -> bool:
         """Whether the API has its own prefix, because it is imported from another account."""
         return not re.fullmatch(r"\$JS(?:\.[^.]+)*\.API", self.prefix)
@@ -142,6 +151,13 @@ class JetStream:
         If the connection is lost meanwhile, a request is sent again only if that does no harm. Others raise
         AnswerLostError once the connection is back.
         """
+        *preferred, last = self.own_subjects.alternatives(subject, request)
+        for one in preferred:
+            if (answer := await or_none(self._call(subject, one, timeout, what), "subject_overlap")) is not None:
+                return answer
+        return await self._call(subject, last, timeout, what)
+
+    async def _call(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
         sent = 0
 
         async def send() -> Json:
@@ -217,7 +233,9 @@ class JetStream:
             ) from exc
         except RequestTimeoutError as exc:
             raise RequestTimeoutError(f"{what or subject}: {exc.message}") from exc
-        return read_answer(message.data, what or subject, f"{self.prefix}.{subject}", shape_of(subject))
+        answer = read_answer(message.data, what or subject, f"{self.prefix}.{subject}", shape_of(subject))
+        self.own_subjects.normalize(subject, answer)
+        return answer
 
     async def start(self, *, leaderless: bool = False) -> Json:
         """Check that this account has JetStream, and return its INFO. Raises SystemAccountError and others.

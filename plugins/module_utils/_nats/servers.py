@@ -47,11 +47,14 @@ class Server:
         return not placement_obstacle(placement, self.cluster, self.tags)
 
 
-async def ping(connection: Connection, domain: str | None, *, near: str = "") -> dict[str, Server]:
+async def ping(
+    connection: Connection, domain: str | None, *, near: str = "", clusters: set[str] | None = None
+) -> dict[str, Server]:
     """The live servers of a domain by name; none if this user may not ask. Raises ConnectionLostError.
 
     Without `domain`: one server of each domain that the account reaches, by its domain.
     `near`: only the servers of this cluster matter. It is the connected one, so they answer soon.
+    `clusters`: receives the name of each cluster that responds, also for a short time after the return.
     """
     found: dict[str, Server] = {}
     arrived, began = asyncio.Event(), time.monotonic()
@@ -60,25 +63,34 @@ async def ping(connection: Connection, domain: str | None, *, near: str = "") ->
 
     def take(message: t.Any) -> bool:
         found.update(_server_in(message.data, domain))
+        if clusters is not None:
+            # A single leafnode reports its own name as its cluster.
+            clusters.update(one.cluster for name, one in found.items() if one.cluster not in ("", name))
         arrived.set()
-        return not message.data or 1 < addresses <= sum(one.cluster == near for one in found.values())
+        return not message.data
+
+    def ended(request: asyncio.Future[t.Any]) -> None:
+        arrived.set()
+        if not request.cancelled():
+            request.exception()  # after the return, nobody else retrieves it
 
     asking = asyncio.ensure_future(connection.request(PING, _REQUEST, timeout=_LONGEST, accept=take))
-    asking.add_done_callback(lambda _done: arrived.set())
+    asking.add_done_callback(ended)
     quiet, uncounted = QUIET, bool(near) and addresses <= 1
     try:
-        while not asking.done():
+        while not (asking.done() or 1 < addresses <= sum(one.cluster == near for one in found.values())):
             await within(arrived.wait(), quiet)
             arrived.clear()
             quiet = _NEAR + 4 * (time.monotonic() - began) if uncounted and quiet == QUIET else quiet
-        await asking
+        if asking.done():
+            await asking
     except ConnectionLostError:
         raise
     except (asyncio.TimeoutError, NatsError):
         pass  # all have answered, or this user may not ask
     finally:
-        asking.cancel()
-    return found
+        asyncio.get_running_loop().call_later(QUIET if near else 0, asking.cancel)
+    return dict(found)
 
 
 def _server_in(response: bytes, domain: str | None) -> dict[str, Server]:
@@ -108,6 +120,8 @@ class Survey:
         self._lines: dict[str, Line] = {}
         self._named: dict[str, Line] = {}
         self.found: dict[str, Server] = {}
+        #: The clusters that have responded. More than one make a super-cluster.
+        self.clusters: set[str] = set()
 
     def _connected(self) -> Line:
         return Line.of(str(self._connection.info.get("version", "")))
@@ -127,14 +141,22 @@ class Survey:
 
     async def widen(self, placement: Json) -> None:
         """Also wait for the servers of other clusters, if a placement can lead there."""
-        at_home = any(one.cluster == self._home and one.fits(placement) for one in self.found.values())
-        if not (at_home or self._everywhere):
+        if not any(one.cluster == self._home and one.fits(placement) for one in self.found.values()):
+            await self.find_all()
+
+    async def find_all(self) -> None:
+        """Wait for the servers of all clusters, if this user may ask."""
+        if self.found and not self._everywhere:
             await self._ask("")
             self._everywhere = True
 
     async def _ask(self, near: str) -> None:
         # A server that is silent now can come back, so it stays.
-        self.found.update(await self._connection.repeated(lambda: ping(self._connection, self._domain, near=near)))
+        self.found.update(
+            await self._connection.repeated(
+                lambda: ping(self._connection, self._domain, near=near, clusters=self.clusters)
+            )
+        )
         self._lines.clear()
 
     def note_version(self, version: Version) -> None:

@@ -13,6 +13,7 @@ from .._base.paths import is_probe
 from .fence import FENCED, unfenced_config, unfenced_consumer
 from .metadata import MARKER, SETTLING, has_note, without_note
 from .model import Json
+from .own_subjects import spellings
 from .subjects import Fence
 
 #: Keeps publishers out of a stream whose only replica was lost, until it is restored.
@@ -64,7 +65,7 @@ def without_hold(config: Json, subjects: list[str]) -> Json:
 
 def accepts_publishers(config: Json) -> bool:
     """Whether applications can publish to a stream: it has subjects other than that of a fence, and is not sealed."""
-    return not config.get("sealed") and any(not one.startswith("$NATSOPS.") for one in config.get("subjects") or ())
+    return not config.get("sealed") and any(not spellings(one) for one in config.get("subjects") or ())
 
 
 def application_config(config: Json) -> Json:

@@ -72,7 +72,15 @@ _CONSUMER = s.record(
 )
 _SOURCES = s.listed(s.record({"key": s.text, "seq": s.count, "at": s.count, "behind": s.flag}, only=True))
 _SERVER = s.record(
-    {}, {"version": s.text, "server_name": s.text, "cluster": s.text, "domain": s.text, "unchanged_since": s.moment}
+    {},
+    {
+        "version": s.text,
+        "server_name": s.text,
+        "cluster": s.text,
+        "domain": s.text,
+        "unchanged_since": s.moment,
+        "stream_cluster": s.text,
+    },
 )
 _MEMBER = s.record(
     {"status": s.one_of("current", "carried", "skipped", "failed")},

@@ -85,6 +85,7 @@ class AccountRestore:
         target = await with_hubs(self._session.js, await look_at_target(self._session.js))
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
+        self._session.js.own_subjects.avoid(target.coming)
         discarded = {one.name for one in members if self._options.of(one.name, increments=False).discards}
         target = dataclasses.replace(target, orphans=await orphans_at_risk(self._options.stream, self._path, discarded))
         # Its trial stream could destroy an orphaned replica.
@@ -165,8 +166,7 @@ class AccountRestore:
         return with_recovery_point(result, min(filter(None, times), default=None), behind)
 
     def _parallel(self) -> int:
-        js = self._session.js
-        most = js.line.parallel_restores(js.clustered)
+        most = self._session.js.parallel_restores
         return min(self._options.parallel or most, most)
 
     async def _one(self, member: Member, target: Target, slots: asyncio.Semaphore) -> RestoreResult:

@@ -67,7 +67,7 @@ class Attempt:
 class Execution:
     """One attempt at a plan.
 
-    `choice` and `upload` start as planned. After a refusal, `retry.py` can change them for another `send`.
+    `choice`, `upload` and `home` start as planned. After a refusal, `retry.py` can change them for another `send`.
     """
 
     _delivery: Delivery
@@ -78,7 +78,7 @@ class Execution:
     def __init__(self, js: JetStream, job: RestoreJob, plan: Plan, attempt: Attempt) -> None:
         self._js, self._job, self._lock, self._held = js, job, attempt.lock, attempt.held
         self.plan, self.phase = plan, Phase.PREPARE
-        self.choice, self.upload = plan.choice, job.options.upload
+        self.choice, self.upload, self.home = plan.choice, job.options.upload, job.home
         #: The server may have begun the restore.
         self.announced = False
         self._paused = False
@@ -194,6 +194,7 @@ class Execution:
             notes += found
         await replaced.note_end(js, REPLACED)
         notes += replaced.notes
+        notes += job.home.notes_after(info) if plan.sends else []
         before = plan.existing.state if plan.existing and plan.action is Action.REPLACE else StreamState()
         notes += await continue_after_restore(js, info, backup.up_to, before, self._followers)
         notes += await watch_empty_mirrors(js, info.name, self._mirrors, job.options.settle_timeout)
@@ -307,12 +308,12 @@ class Execution:
         """Ask the server to restore the stream. Returns the subject that takes the data."""
         js, job, name = self._js, self._job, self.plan.name
         metadata = {**(config.get("metadata") or {}), compare.MARKER: self._lock.marker}
-        request = {"config": {**config, "metadata": metadata}, "state": self.plan.backup.state}
         if config.get("subjects") and config["subjects"] != HOLD.subjects(name):
             await job.replaced.reservation.end(js)  # it would be in the way of this restore too
         try:
-            self.announced = True
-            return await js.restore(name, request, timeout=max(30.0, js.connection.options.request_timeout))
+            async with self.home.directed(js, {**config, "metadata": metadata}) as (api, sent):
+                request, self.announced = {"config": sent, "state": self.plan.backup.state}, True
+                return await api.restore(name, request, timeout=max(30.0, js.connection.options.request_timeout))
         except MisdirectedError:
             raise
         except RequestTimeoutError as exc:
@@ -328,5 +329,5 @@ class Execution:
             self.announced = False
             if exc.error != "stream_exists":
                 raise
-            await clear_hidden_stream(js, request["config"], self._lock, replace=job.options.on_conflict == "replace")
+            await clear_hidden_stream(js, sent, self._lock, replace=job.options.on_conflict == "replace")
             raise OccupiedError(exc.message) from exc

@@ -17,6 +17,7 @@ from .._nats.model import StreamInfo
 from .._nats.unfinished import fence_notes
 from .._repository.checks.backup import Backup
 from .._snapshot.states import time_ns
+from .home import Home
 from .model import Choice, RestoreOptions, Target
 
 if t.TYPE_CHECKING:
@@ -47,6 +48,7 @@ class RestoreJob:
     rolls_back: bool = False
     #: The requests that the preflight chose for this rollback. A run that resumes a killed one has none.
     planned: Choice | None = None
+    home: Home = dataclasses.field(default_factory=Home)
     began: float = dataclasses.field(default_factory=time.monotonic)
 
     @property

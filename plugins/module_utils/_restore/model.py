@@ -117,7 +117,7 @@ def with_options(config: Json, options: RestoreOptions) -> Json:
     if options.replicas is not None:
         config["num_replicas"] = options.replicas
     if options.placement is not None:
-        config["placement"] = options.placement
+        config["placement"] = options.placement or None
     if options.storage is not None:
         config["storage"] = options.storage
     return {key: value for key, value in config.items() if value is not None}

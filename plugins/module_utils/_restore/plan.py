@@ -99,7 +99,7 @@ async def plan_restore(js: JetStream, job: RestoreJob, parts: Parts) -> Plan:
         if kept := await _with_old_identity(js, job, plan, followers, parts):
             return kept
         plan = await with_followers(js, job, dataclasses.replace(plan, created=job.options.created), followers)
-    plan = with_outcome(js, job, plan.with_result(*job.fence_notes) if plan.sends else plan)
+    plan = with_outcome(js, job, plan.with_result(*job.fence_notes, *job.home.notes) if plan.sends else plan)
     plan = plan.with_result(*fitted) if plan.changes else plan
     return dataclasses.replace(plan, result=part.described_in(plan.result)) if part else plan
 

@@ -15,10 +15,11 @@ from .._nats.account_limits import reserved_by
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, NatsError
 from .._nats.release_lines import WITHOUT_V2, ServerText
-from .._nats.space import STALE_STATS, is_stale, lacks_space
+from .._nats.space import NO_PEERS, STALE_STATS, is_stale, lacks_space
 from .._repository.errors import ConflictError, RestoreError
 from .errors import OccupiedError
 from .execute import SMALL, Execution
+from .home import Home
 from .job import RestoreJob
 from .live.marker import marker_of, seconds_until_dropped
 from .model import Choice, Phase
@@ -65,6 +66,9 @@ class Retries:
                 raise
             await self._start_over(lost, js, job)
         except NatsError:
+            if exc.err_code == NO_PEERS and execution and execution.phase is Phase.SEND and execution.home.target:
+                execution.home = Home()  # another cluster is better than none
+                return Phase.SEND
             if not (job.rolls_back and self._last_chance):
                 raise
             self._last_chance = False

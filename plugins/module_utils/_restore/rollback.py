@@ -11,6 +11,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from .._base.changes import changes
 from .._base.text import count
 from .._base.threads import in_thread
 from .._nats.errors import ApiError, NatsError
@@ -23,6 +24,7 @@ from .._repository.local import safety
 from .._repository.manifest import ConsumerRecord
 from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
+from .home import Home, find_home
 from .job import RestoreJob, Slot
 from .live.configuration import before_sealing, without_marker
 from .live.marker import RestoreLock, marker_of
@@ -50,7 +52,7 @@ async def rolling_back(stream: t.Callable[[], ReplacedStream], slot: Slot | None
         ended = asyncio.ensure_future(_FailedReplacement(stream(), exc, slot or asyncio.Lock()).put_back())
         # After a first signal, the old stream is still put back. A second signal ends that too.
         error = await asyncio.shield(ended)
-        if stream().backup is None and not (error.changed or stream().held):
+        if stream().backup is None and not error.changed:
             raise  # there is nothing to add, and the caller may retry after some errors
         raise error from exc
     finally:
@@ -71,12 +73,21 @@ async def create_empty(
     first = REPLACING.close(unsealed) if config.get("subjects") else unsealed
     if replaced.saved and (clients or first != unsealed):
         first = with_note(first, MARKER, RestoreLock(js, name).marker)  # so that a later run starts over
+    # A new placement decides by itself.
+    stays = replaced.old is not None and replaced.old.config.get("placement") == config.get("placement")
+    home = (
+        await find_home(js, config, replaced.old, replaced.saved.manifest if replaced.saved else None)
+        if stays
+        else Home()
+    )
     try:
-        await js.create_stream(first)
+        async with home.directed(js, first) as (api, first):
+            created = await api.create_stream(first)
     except ApiError:
         # The reservation can take the last of a quota, and some versions check `republish` against the subjects.
         await replaced.reservation.end(js)
-        await js.create_stream(first := unsealed)
+        created = await js.create_stream(first := unsealed)
+    replaced.notes += [*home.notes, *home.notes_after(created)]
     for consumer in clients:
         await js.create_consumer(name, {**consumer.config, "name": consumer.name})
     await replaced.reservation.end(js)
@@ -225,7 +236,9 @@ class _FailedReplacement:
                 *(self._restored.warnings if self._restored else ()),
             ),
         )
-        error.changed = now != OLD
+        error.changed = now != OLD or replaced.held
+        if error.changed:
+            changes.record()
         return error
 
     def _sentence(self, now: str) -> str:

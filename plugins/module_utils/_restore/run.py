@@ -10,8 +10,10 @@ import contextlib
 import dataclasses
 import typing as t
 
+from .._base.changes import changes
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
+from .._nats.stream_shapes import wrong_in_config
 from .._repository.errors import ConflictError
 from .._repository.local.open_data import require_digest
 from .._repository.local.safety import KEPT, REPLACED
@@ -19,9 +21,10 @@ from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
 from .errors import OccupiedError
 from .execute import Attempt, Execution
+from .home import Home, find_home
 from .job import RestoreJob
 from .live.marker import RestoreLock, marker_of
-from .model import Phase, Plan
+from .model import Phase, Plan, with_options
 from .plan import Parts, look_at_target, plan_restore
 from .preflight.strays import clear_strays
 from .resume import notes_on_reopening, recover
@@ -67,16 +70,15 @@ class Run:
                             await execution.delete()
                     if plan.sends:
                         await execution.send()
+                    changes.record()
                     await execution.finalize()
                     return await self._concluded(await execution.verify())
                 except BaseException as exc:
-                    if self._reopening and isinstance(exc, ConflictError):
-                        if self._job.check:
-                            # A runbook stops at a refused plan, and publishers would stay blocked.
-                            return await self._concluded(
-                                RestoreResult(self._job.name, "skipped", self._job.backup.address, reason=exc.message)
-                            )
-                        exc.changed = True
+                    if self._reopening and self._job.check and isinstance(exc, ConflictError):
+                        # A runbook stops at a refused plan, and publishers would stay blocked.
+                        return await self._concluded(
+                            RestoreResult(self._job.name, "skipped", self._job.backup.address, reason=exc.message)
+                        )
                     phase = await self._after(exc)
 
     async def _recover(self) -> RestoreResult | None:
@@ -100,9 +102,22 @@ class Run:
         again, self._attempts = self._attempts > 0, self._attempts + 1
         job = job.with_live(None) if cleared else job
         self._job = job = await recover(js, job, self.replaced.reservation, self._locked, again=again)
-        like = job.listed.config if job.listed and job.options.on_conflict == "merge" else job.backup.config
-        self._js = await js.placed(like.get("placement") if job.options.placement is None else job.options.placement)
+        if (cleared or self._reopening) and not job.check:
+            changes.record()
+        await self._place()
         return None
+
+    async def _place(self) -> None:
+        """Find the servers that can get the stream. Their versions decide what may be sent."""
+        js, job = self._js, self._job
+        live = job.replaced.old if job.replaced.gone else job.listed
+        like = job.listed.config if job.listed and job.options.on_conflict == "merge" else job.backup.config
+        config = with_options(like, job.options)
+        if wrong_in_config(config) or not job.backup.valid:
+            return  # the plan refuses it
+        moves = config.get("placement") and config["placement"] != like.get("placement")
+        home = Home() if moves else await find_home(js, config, live, job.backup.manifest)
+        self._job, self._js = dataclasses.replace(job, home=home), await js.placed(home.placement(config))
 
     async def _plan(self) -> Plan:
         job, live = self._job, self._job.listed

@@ -105,11 +105,7 @@ async def _after_unfinished_merges(session: Session, job: RestoreJob) -> Restore
         await _put_back(session, job, replaced, one)
     now = await session.run(look_at_target)
     job = dataclasses.replace(job, target=dataclasses.replace(account, streams=now.streams, reserved=now.reserved))
-    try:
-        result = await _restore(session, job)
-    except WorkError as exc:
-        exc.changed = True
-        raise
+    result = await _restore(session, job)
     status = result.status if result.changed else "finished"
     return dataclasses.replace(result, status=status, warnings=(*notes, *result.warnings))
 

@@ -11,6 +11,7 @@ import json
 import os
 import typing as t
 
+from ..._base.changes import changes
 from ..._base.files import SIDE_FILE, UnreadableError, read_bytes, replace_file
 from ..._base.locks import is_held
 from ..._base.lookup import exists, is_dir
@@ -24,7 +25,7 @@ from ..prune import DAMAGED_PIN, Facts, Pin, Retention, needed_by_streams
 from .damage import lost_streams
 from .directory import DRILLED, Staging, os_errors
 from .held import needed_sets
-from .new_set import clear_unfinished, remove_set
+from .new_set import clear_unfinished, removing
 from .set_file import set_path
 from .sets import BackupSet, choose, listed_sets, sets_of
 
@@ -48,8 +49,10 @@ class DirectoryRetention(Retention):
             meter.wait(f"Removing backup set {one.name} ({number} of {len(sets)})")
             if one.gone:
                 os.unlink(set_path(one.path))
+                changes.record()
             else:
-                remove_set(self._path, one.name)
+                with removing(self._path, one.name):
+                    changes.record()
             write_pin(one.path, None)
         meter.wait("")
 

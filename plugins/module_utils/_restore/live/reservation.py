@@ -18,6 +18,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.metadata import has_note
 from ..._nats.model import Json, StreamInfo
+from ..._nats.own_subjects import spellings
 from ..._nats.pages import read_names
 from ..._nats.unfinished import RESERVED, application_config
 from ..preflight.relax import may_create, probe_name
@@ -35,7 +36,7 @@ _FEWEST, _MOST = 4, 32
 def reserved_subjects(subjects: t.Iterable[str]) -> list[str]:
     """Subjects that overlap with these. If possible nobody publishes to them, so publishers hear "no responders"."""
     # No application asks for the subject of a fence. The run after a killed one has to set it again.
-    own = [one for one in subjects if not one.startswith("$NATSOPS.")]
+    own = [one for one in subjects if not spellings(one)]
     samples = [".".join(_TOKEN if token in ("*", ">") else token for token in one.split(".")) for one in own]
     return list(dict.fromkeys([sample for sample, one in zip(samples, own) if sample != one] or own))
 

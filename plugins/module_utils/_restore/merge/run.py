@@ -98,6 +98,7 @@ async def _with_sending(js: JetStream, job: RestoreJob, plan: Plan, merge: Merge
         *await guards.notes_on_followers(js, job, merge),
         *result.notes_on_readers(merge, str(expected.format)),
         *application_notes(info, expected),
+        *job.home.notes,
         status="would_merge",
         backup_state=expected.state,
         safety_backup=MergedStream(job.replaced.session, job.backup, job.options).cost(js, info),

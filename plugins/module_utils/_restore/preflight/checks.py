@@ -17,6 +17,7 @@ from ..._nats.account_limits import Allowance
 from ..._nats.api import JetStream
 from ..._nats.hops import is_far
 from ..._nats.model import Json, StreamInfo
+from ..._nats.own_subjects import spellings
 from ..._nats.servers import PING, Server, ping
 from ..._nats.stream_shapes import wrong_in_config
 from ..._nats.subjects import overlaps
@@ -187,7 +188,7 @@ async def check_replicas(config: Json, js: JetStream) -> None:
             f"stream {name} cannot have {replicas} replicas on a standalone server. Set replicas to 1.",
             error="replicas_unsupported",
         )
-    placement = (config.get("placement") or {}).get("cluster")
+    placement = (config.get("placement") or {}).get("cluster") or js.placement.get("cluster")
     if placement not in (None, "", info.get("cluster")) or not 0 < len(info.get("connect_urls") or ()) < replicas:
         return
     # Too few addresses prove nothing: servers behind a load balancer all advertise the same one.
@@ -212,7 +213,7 @@ def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:
             continue
         for one in config.get("subjects") or []:
             for other in info.config.get("subjects") or []:
-                if overlaps(one, other):
+                if overlaps(one, other) and not (spellings(one) or spellings(other)):
                     raise RestoreError(
                         f"stream {config['name']}: its subject {one} overlaps with subject {other} of "
                         f"stream {info.name}. Change the subjects of either stream, or delete stream {info.name}.",

@@ -16,6 +16,7 @@ import os
 import typing as t
 
 from ..._base import shapes as s
+from ..._base.changes import changes
 from ..._base.files import SIDE_FILE, read_optional
 from ..._base.notes import Note
 from ..._base.shapes import stamped
@@ -117,7 +118,7 @@ class Demotion:
         self._bucket = SiteBucket(there.js, bucket)
         self._slots = asyncio.Semaphore(_AT_ONCE)
         js = there.js
-        self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
+        self._restores = asyncio.Semaphore(js.parallel_restores)
         self._planning = asyncio.Lock()
         self._target: Target | None = None
         self.warnings: list[Note] = []
@@ -174,6 +175,7 @@ class Demotion:
         for consumer in (await js.consumers(demoted.member.origin_name)).items:
             if consumer.name in names:
                 await js.delete_consumer(demoted.member.origin_name, consumer.name)
+                changes.record()
         here = await self._here.stream_info(demoted.member.name)
         if old is not None and not is_queue(here.config):
             await self._equal_or_anew(demoted.member, without_marker(old.info.config))
