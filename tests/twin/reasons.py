@@ -359,6 +359,22 @@ def _pushed_out(scene, warning):
     return scene.missing(warning.stream) or warning.stream in scene.moment.ticked
 
 
+@_RARE.rule("messages_expired")
+@_RARE.rule("expires_soon", "max_age", "ttl")
+def _expired(scene, warning):
+    moments = [one for one in (scene.moment.earlier, scene.moment, scene.moment.later) if one]
+    ticked = any(warning.stream in one.ticked for one in moments)
+    return ticked and not scene.moment.pictures[warning.stream].messages.keys() & scene.missing(warning.stream)
+
+
+@_RARE.rule("expires_soon", "inactive_threshold")
+def _consumer_expires(scene, warning):
+    """The drawn thresholds are hours, which matters only for the messages of an interest stream."""
+    now = scene.now[warning.stream]
+    expires = now.consumers[warning.consumer]["config"].get("inactive_threshold")
+    return expires and now.config["retention"] == "interest" and (now.messages or scene.missing(warning.stream))
+
+
 @_RARE.rule("stream_skipped")
 def _not_saved(scene, warning):
     return warning.stream not in scene.moment.saved

@@ -89,6 +89,8 @@ class RestoreResult:
     merge: Json | None = None
     #: The time that a point-in-time restore has reached.
     recovery_point: str = ""
+    #: The fields about expired messages, as modules return them.
+    expiry: Json = dataclasses.field(default_factory=dict)
 
     @property
     def changed(self) -> bool:
@@ -177,6 +179,7 @@ def restore_json(result: RestoreResult) -> Json:
         "consumers": result.consumers,
         "consumers_created": list(result.consumers_created),
         **({"recovery_point": result.recovery_point} if result.recovery_point else {}),
+        **result.expiry,
     }
     if result.reason:
         answer["reason"] = result.reason

@@ -37,6 +37,7 @@ from .._repository.window import FAILED, Behind
 from .._snapshot.errors import FormatError
 from .downloads import Downloads
 from .errors import no_backup_there
+from .expiry import needs_data
 from .model import RestoreOptions, Target, with_options
 from .order import Member, end_of, restore_order
 from .origins.conclusion import conclude
@@ -204,7 +205,9 @@ class AccountRestore:
         found = inspect(member.path, "none", address=self._address(member.path))
         backup = dataclasses.replace(found, problems=tuple(one for one in found.problems if one.id != "data_missing"))
         intact = backup.valid and backup.manifest and backup.stream == member.name
-        return backup if intact and not why_rewrite(self._session.js, backup, options) else None
+        if not intact or needs_data(backup.config, backup.state):
+            return None
+        return None if why_rewrite(self._session.js, backup, options) else backup
 
     async def _inspect(self, member: Member) -> Backup:
         options = self._options.of(member.name, increments=True)

@@ -81,6 +81,8 @@ class Execution:
         self.choice, self.upload, self.home = plan.choice, job.options.upload, job.home
         #: The server may have begun the restore.
         self.announced = False
+        #: How many messages the verification has found expired.
+        self.expired = 0
         self._paused = False
         self._old = job.replaced.present()
         self._slot = contextlib.AsyncExitStack()
@@ -190,7 +192,7 @@ class Execution:
         backup, replaced, notes = plan.backup, job.replaced, self._warnings
         self.phase = Phase.VERIFY
         if self._is_marked:
-            info, found = await verify_restored(js, backup, info, self._arrived)
+            info, found, self.expired = await verify_restored(js, backup, info, self._arrived)
             notes += found
         await replaced.note_end(js, REPLACED)
         notes += replaced.notes

@@ -76,6 +76,8 @@ class RestoreOptions:
     places_sources: bool = True
     #: Look for streams of other accounts that copy from it. Between two sites, the mirrors would be taken for such.
     unseen_followers: bool = True
+    #: Report what has expired since the backup. That means nothing if the same run has taken it.
+    reports_expiry: bool = False
     #: Streams will source from it, although none does yet.
     is_origin: bool = False
     #: The last sequence that the caller has seen. A stream with later messages is not deleted, unless it is a mirror.

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import time
 import typing as t
 
 from .._base.changes import changes
@@ -21,10 +22,12 @@ from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
 from .errors import OccupiedError
 from .execute import Attempt, Execution
+from .expiry import Expiry, expiry_of
 from .home import Home, find_home
 from .job import RestoreJob
 from .live.marker import RestoreLock, marker_of
 from .model import Phase, Plan, with_options
+from .outcome import check_warnings
 from .plan import Parts, look_at_target, plan_restore
 from .preflight.strays import clear_strays
 from .resume import notes_on_reopening, recover
@@ -51,6 +54,9 @@ class Run:
         self._merges = False
         self._reopening = notes_on_reopening(job)
         self._merge: MergeExecution | None = None
+        self._expiry: Expiry | None = None
+        # The timers of the restored consumers start no earlier.
+        self._sent_at = time.time_ns()
 
     async def restore(self) -> RestoreResult:
         """Go through the phases. After a failure, nothing half done is left, but a deleted stream is not put back."""
@@ -62,6 +68,7 @@ class Run:
                         if predicted := await self._recover():
                             return predicted
                         plan = await self._plan()
+                        await self._predict_expiry(plan)
                         if self._job.check or not plan.changes:
                             return await self._concluded(plan.result)
                         execution = await self._begin(plan)
@@ -69,6 +76,7 @@ class Run:
                         if plan.deletes:
                             await execution.delete()
                     if plan.sends:
+                        self._sent_at = time.time_ns()
                         await execution.send()
                     changes.record()
                     await execution.finalize()
@@ -129,6 +137,34 @@ class Run:
         plan, self._merge_plan = await plan_as_merge(self._js, job, live, self._parts.files)
         return plan
 
+    async def _predict_expiry(self, plan: Plan) -> None:
+        """Raises CriticalWarningError. A merge that sends its snapshot again keeps its first prediction."""
+        job = self._job
+        if not job.options.reports_expiry or plan.result.status == "skipped" or (self._merge and self._merge.sending):
+            return
+        offset = next((one.clock_offset() for one in job.target.streams.items), 0)
+        if self._merges:
+            found = self._merge_plan.expiry(await expiry_of(job.backup, plan.config, offset))
+        else:
+            restores = plan.sends or bool(marker_of(plan.existing))
+            found = await expiry_of(plan.backup, plan.config, offset)
+            consumers = plan.backup.consumers if restores else plan.absent
+            found = dataclasses.replace(found, consumers=consumers, routine=not restores)
+        active = {one.name for one in plan.existing_consumers if one.num_waiting or one.push_bound}
+        idle = tuple(one for one in found.consumers if one.name not in active)
+        self._expiry = dataclasses.replace(found, consumers=idle)
+        if plan.changes and not self.replaced.gone:
+            check_warnings(self._expiry.described_in(plan.result), job.options)
+
+    def _with_expiry(self, result: RestoreResult) -> RestoreResult:
+        expiry, execution = self._expiry, self._execution
+        if expiry is None:
+            return result
+        if execution is not None and execution.expired and self._merge is None:
+            # The server can take a moment to remove a message that has expired.
+            expiry = expiry.with_count(max(execution.expired, 0 if expiry.estimated else expiry.expired))
+        return expiry.described_in(result, 0 if self._job.check else self._sent_at + expiry.clock_offset)
+
     async def _begin(self, plan: Plan) -> Execution:
         js, job, attempt = self._js, self._job, Attempt(await self._locked(), self._held, self._parts.files)
         if not self._merges:
@@ -171,4 +207,4 @@ class Run:
         result = self._merge.concluded(result) if self._merge and self._merge.sending else result
         if self._reopening and not result.changed:
             result = dataclasses.replace(result, status="would_finish" if self._job.check else "finished")
-        return dataclasses.replace(result, warnings=(*self._reopening, *result.warnings))
+        return self._with_expiry(dataclasses.replace(result, warnings=(*self._reopening, *result.warnings)))

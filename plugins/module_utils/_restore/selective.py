@@ -86,7 +86,11 @@ def accepts_v2(js: JetStream, backup: Backup, options: RestoreOptions) -> bool:
     """
     if not js.line.writes_v2 or options.rewrite_as == "V1":
         return False
-    if js.line.certain or wanted_config(backup, options).get("storage") == "memory":
+    if wanted_config(backup, options).get("storage") == "memory":
+        return True
+    if options.reports_expiry and backup.config.get("allow_msg_ttl") and options.config.get("allow_msg_ttl") is False:
+        return False  # from V2, servers drop the messages past their Nats-TTL in any case
+    if js.line.certain:
         return True
     try:
         return bool(lacking_room(options.temp_path or temporary_directory(), backup.known_bytes + _HEADROOM))

@@ -97,9 +97,12 @@ class Rules:
 
     def expired(self, message: Message, time_ns: int) -> bool:
         """Return whether the message's age or its time to live has run out at a time."""
+        return 0 < self.lifetime(message) <= time_ns - message.time_ns
+
+    def lifetime(self, message: Message) -> int:
+        """Return the nanoseconds after which the message expires, or 0 for never."""
         own = time_to_live(message.header)
-        lifetimes = () if own == NEVER else (self.max_age, own if self.ttl else 0)
-        return any(lifetime and message.time_ns + lifetime <= time_ns for lifetime in lifetimes)
+        return 0 if own == NEVER else min(filter(None, (self.max_age, own if self.ttl else 0)), default=0)
 
     def rollup(self, block: bytes) -> str:
         """Return what a message with these headers replaces: SUBJECT, ALL, or an empty text."""

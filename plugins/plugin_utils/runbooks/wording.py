@@ -19,6 +19,8 @@ _SERVERS = ("node_loss", "quorum_loss", "salvage")
 _OWN = ("placement", "accept_stale", "last_picture", "wait_timeout")
 _NAMES = "|".join(sorted({*restoring.OPTIONS, *_OWN, "on_conflict"}))
 _ASKED = re.compile(rf"\b([Ss]et) ({_NAMES})\b( to merge\b)?")
+# Whichever runbook reports an expiry, the remedy is a run of restore.
+_OF_RESTORE = re.compile(r"restore only this stream, and .*? to replace")
 # These are for tasks that somebody writes: a runbook has no such variable or result, and needs none.
 _WITHOUT = (
     (re.compile(r"then set fenced\. Or set frozen_timeout to 130: "), "then rerun the runbook: "),
@@ -65,6 +67,8 @@ def in_runbook(verb: str, value: t.Any) -> t.Any:
     if isinstance(value, str):
         for phrase, instead in _WITHOUT:
             value = phrase.sub(instead, value)
+        if verb != "restore":
+            value = _OF_RESTORE.sub(lambda found: in_runbook("restore", found[0]), value)
         value = _NAMED.sub(lambda found: _MODULES[found[0]], value)
         return _ASKED.sub(
             lambda found: f"{found[1]} {_variable(verb, found[2], merges=bool(found[3]))}{found[3] or ''}", value

@@ -98,6 +98,7 @@ def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
         temp_path=params["temp_path"] or "",
         drop_unsupported=params["drop_unsupported"],
         critical=critical(params),
+        reports_expiry=True,
         safety_backup=params["safety_backup"],
         safety_path=normal_path(params["safety_path"]) if params["safety_path"] else "",
         opens={name: params[name] for name in OPENS},

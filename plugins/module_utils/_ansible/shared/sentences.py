@@ -12,8 +12,10 @@ from __future__ import annotations
 import textwrap
 import typing as t
 
+from ..._base.notes import details
 from ..._base.text import count, duration, is_or_are, listing, size
 from ..._nats.model import Json
+from ..._render.expiry import expiry_summary
 from ..._repository.results import RestoreResult
 
 _NAMES = 3
@@ -66,7 +68,8 @@ def restore_sentence(results: t.Sequence[RestoreResult], took: float) -> str:
     if moved:
         states = [one.backup_state if check else one.state for one in moved]
         amount = size(sum(state.bytes for state in states))
-        messages = count(sum(state.messages for state in states), "message")
+        expired = sum(one.expiry.get("expired", 0) for one in moved) if check else 0
+        messages = count(max(0, sum(state.messages for state in states) - expired), "message")
         about = stream_count([one.stream for one in moved])
         done = f"Would restore {about}: {amount}, {messages}" if check else f"Restored {about}: {amount}, {messages}"
         parts.append(f"{done}." if check else f"{done} in {duration(took)}.")
@@ -80,7 +83,9 @@ def restore_sentence(results: t.Sequence[RestoreResult], took: float) -> str:
         parts.append(f"{'Would complete' if check else 'Completed'} the restore of {stream_count(finished)}.")
     if not parts:
         parts.append("Nothing to restore.")
-    return " ".join(parts) + _rest([{"stream": r.stream, "status": r.status, "reason": r.reason} for r in results])
+    rest = _rest([{"stream": r.stream, "status": r.status, "reason": r.reason} for r in results])
+    warnings = details(note for one in results for note in one.warnings)
+    return " ".join(parts) + rest + expiry_summary({one.stream: one.expiry for one in results}, warnings)
 
 
 def _merged(results: t.Sequence[RestoreResult], check: bool) -> str:

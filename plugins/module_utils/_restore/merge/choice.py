@@ -22,7 +22,7 @@ from ..._nats.listing import subject_pages
 from ..._nats.model import BUCKETS, Json, StoredMessage, StreamInfo, is_queue
 from ..._nats.subjects import matches
 from ..._snapshot.ranges import Ranges
-from ..._snapshot.removal import ALL, SUBJECT, chunks_of, header, time_to_live
+from ..._snapshot.removal import ALL, SUBJECT, Rules, chunks_of, header, time_to_live
 from ..._snapshot.states import time_ns
 from ..._snapshot.v2.reader import Message
 from ..verify.missing import compare_messages
@@ -60,12 +60,18 @@ class Choice:
     removed: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     replaced: int = 0
     unmatched: frozenset[str] = frozenset()
+    #: How many would be gone by now even without the loss.
+    expired: int = 0
 
     def narrowed(self, later: Choice) -> Choice:
         """This choice after another one among its returning messages."""
         removed = collections.Counter(self.removed) + collections.Counter(later.removed)
         return dataclasses.replace(
-            self, returning=later.returning, removed=dict(removed), replaced=self.replaced + later.replaced
+            self,
+            returning=later.returning,
+            removed=dict(removed),
+            replaced=self.replaced + later.replaced,
+            expired=self.expired + later.expired,
         )
 
 
@@ -106,7 +112,8 @@ class _Chooser:
         self._rules = self._own.rules
         self._shared = question.history.shared(question.held)
         self._removed = collections.Counter[str]()
-        self._replaced = self._selected = 0
+        self._replaced = self._selected = self._expired = 0
+        self._backup_rules = Rules.of(self._stored.backup.config)
         self._unmatched = frozenset((*self._stored.selection.subjects, *self._stored.selection.exclude))
         # Of the missing messages: how many each subject has, schedules, and the objects by the subjects of their data.
         self._subjects = collections.Counter[str]()
@@ -166,7 +173,13 @@ class _Chooser:
             self._removed["max_msgs" if self._rules.max_msgs else "max_bytes"] += tally.sequences.count
             tally = Tally()
         return Choice(
-            tally, held, self._selected, dict(self._removed), self._replaced, self._stored.as_given(self._unmatched)
+            tally,
+            held,
+            self._selected,
+            dict(self._removed),
+            self._replaced,
+            self._stored.as_given(self._unmatched),
+            self._expired,
         )
 
     async def _were_pushed_out(self, missing: Ranges) -> bool:
@@ -234,9 +247,13 @@ class _Chooser:
         rules, recopied = self._rules, self._question.recopied
         # From 2.15 on, servers restore no message whose time to live has run out, whatever the configuration says.
         lifetime = time_to_live(message.header) if rules.ttl or self._js.line.writes_v2 else 0
-        if 0 < lifetime <= self._own.now - message.time_ns or not self._question.wanted(message):
+        if not self._question.wanted(message):
             return False
-        if rules.max_age and self._own.expired(message):
+        too_old, now = rules.max_age and self._own.expired(message), self._own.now
+        if 0 < lifetime <= now - message.time_ns or (too_old and self._backup_rules.expired(message, now)):
+            self._expired += 1
+            return False
+        if too_old:
             self._removed["max_age"] += 1
             return False
         if recopied is not None and recopied.has(message):

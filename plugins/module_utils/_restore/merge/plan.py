@@ -32,6 +32,7 @@ from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.report import SnapshotConsumer, SnapshotReport
 from ..._snapshot.states import of_backup, remaining, time_ns, traits_of
+from ..expiry import Expiry
 from ..job import RestoreJob
 from ..live.consumers import wait_for_consumers
 from ..model import with_options
@@ -133,6 +134,16 @@ class MergePlan:
         # Where messages go away by themselves, only the gap before the first live one points to a purge.
         last = live.held.first - 1 if live.held and removes_messages(self.config) else live.last_seq
         return self.question.stored.uncovered(self.choice.held, last).without(live.held)
+
+    def expiry(self, whole: Expiry) -> Expiry:
+        """What has expired among the missing messages, and the consumers that depend on the merge."""
+        same = self.history.kind is Kind.SAME
+        return dataclasses.replace(
+            whole.with_count(self.choice.expired),
+            messages=self.choice.expired + self.returning.count,
+            consumers=tuple(_record(one.consumer) for one in self.placed if one.lost or one.gets),
+            routine=not self.returning and (same or self.choice.expired < self.choice.selected),
+        )
 
     def record(self, target: str) -> MergeRecord:
         """For the merge log. It has no time yet."""

@@ -80,6 +80,7 @@ class Compared:
     missing: Sequences = dataclasses.field(default_factory=Sequences)
     differences: list[str] = dataclasses.field(default_factory=list)
     notes: list[Note] = dataclasses.field(default_factory=list)
+    expired: int = 0
 
     @property
     def everything(self) -> list[str]:
@@ -205,7 +206,7 @@ class _Walk:
                 if message.sequence in (held.first, held.last):
                     self._times[message.sequence] = message.time_ns
             elif own.expired(message):
-                continue
+                self._found.expired += 1
             elif own.pushed_out(message):
                 # All that came before it had to go first.
                 lacking.clear()

@@ -62,10 +62,11 @@ async def compare_content(
 
 async def verify_restored(
     js: JetStream, backup: Backup, info: StreamInfo, arrived: StreamInfo
-) -> tuple[StreamInfo, list[Note]]:
+) -> tuple[StreamInfo, list[Note], int]:
     """Compare a stream that was just restored with its backup. Try again for some seconds, because clusters need time.
 
-    `arrived`: the stream when its data had arrived. Returns it as it is now, and warnings. Raises VerificationError.
+    `arrived`: the stream when its data had arrived. Returns it as it is now, warnings, and the number of expired
+    messages. Raises VerificationError.
     """
     deadline, name = Deadline(15.0 if js.clustered else 3.0), info.name
     with contextlib.suppress(PermissionDeniedError):
@@ -94,7 +95,7 @@ async def verify_restored(
                 ],
             )
         if not differences:
-            return info, [*found.notes, *notes_on_arrivals(backup, info, "during the restore")]
+            return info, [*found.notes, *notes_on_arrivals(backup, info, "during the restore")], found.expired
         if not await deadline.pause(0.25):
             unmarked = await _mark(js, backup, info)
             raise VerificationError(

@@ -13,9 +13,10 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text, values
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, account_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND, up_to_microsecond
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.expiry import expiry_effect, expiry_summary
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.window import Behind, time_text
 
@@ -448,7 +449,7 @@ def describe_lacking(names: t.Sequence[str]) -> str:
 def close(report: Draft, facts: RestoreFacts, runs: t.Sequence[RestoreRun], broken: t.Iterable[str] = ()) -> Draft:
     """Name the streams that these restores cannot restore, have not compared in full, or leave without all replicas.
 
-    Also name the damaged sets that would have been the newest.
+    Also name what expires, and the damaged sets that would have been the newest.
     """
     if runs and facts.get("set", "") in ("", "latest") and not facts.get("before"):
         broken = [*(one for info in facts["infos"]["results"] for one in damaged_newer_sets(info)), *broken]
@@ -463,6 +464,9 @@ def close(report: Draft, facts: RestoreFacts, runs: t.Sequence[RestoreRun], brok
         "not_restored": failed if len(failed) > 1 or not report.get("failure") else [],
         "replicas_behind": having("replicas_behind"),
     }
+    warnings = details(warnings_of(runs))
+    report["warnings"] = [*report.get("warnings", ()), *warnings]
+    verdict.append(report, expiry_summary(streams, warnings))
     partly = text.listing(having("not_compared"), 3)
     return verdict.close(
         report,
@@ -505,7 +509,7 @@ def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[S
             kept = one.get("safety_backup") or {}
             if kept:
                 effect += f", after a safety backup to {kept.get('path')} ({text.size(kept.get('bytes') or 0)})"
-            effect += _reached(one)
+            effect += _reached(one) + expiry_effect(one)
             step = one["status"].removeprefix("would_")
             where = f"backup set {source['set']}" if source["set"] else "backup"
             where += f" of account {source['account']}" if source["account"] != source["into"] else ""
@@ -633,7 +637,7 @@ def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
                 if kept:
                     detail += f"; safety backup: {kept}"
                 lies = (one.get("selected") or {}).get("moment") or {}
-                detail += ("" if lies.get("exact") else _reached(one)) + _moment(lies)
+                detail += ("" if lies.get("exact") else _reached(one)) + _moment(lies) + expiry_effect(one)
                 results.append(result_entry("restore", label(run, one), one["status"], detail))
     return results
 

@@ -76,6 +76,13 @@ def close(
     return report
 
 
+def append(report: Draft, sentences: str) -> None:
+    """Add to the message of a report, whether it has failed or not."""
+    key: t.Literal["failure", "sentence"] = "failure" if report.get("failure") else "sentence"
+    if sentences:
+        report[key] = report.get(key, "") + sentences
+
+
 def _ending(report: Draft) -> str:
     broken, unchecked = report.get("broken", ()), report.get("unchecked", ())
     return _sentence("Still broken", broken) + _sentence("Not checked", unchecked)
