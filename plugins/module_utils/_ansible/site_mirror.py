@@ -90,7 +90,7 @@ async def _mirror(context: Context, repository: Repository | None) -> Outcome:
         wanted = Wanted(params["streams"], params["exclude"], params["name_format"], link, choices, ignored)
         bucket = SiteBucket(js, params["bucket"])
         seeds: Seeds | None = None
-        parallel = js.parallel_restores
+        parallel = js.line.parallel_restores(js.has_peers)
         if repository:
             seeds = RepositorySeeds(
                 repository, await asyncio.to_thread(repository.open_set, "latest"), parallel=parallel

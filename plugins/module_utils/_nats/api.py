@@ -118,11 +118,11 @@ class JetStream:
         return bool(info.get("cluster")) and (info["cluster"] != info.get("server_name") or "connect_urls" in info)
 
     @property
-    def parallel_restores(self) -> int:
-        """How many restores may run at once. A standalone server can have a cluster name too, but no peers."""
+    def has_peers(self) -> bool:
+        """Whether JetStream is proven to be clustered. A standalone server can have a cluster name too."""
         clusters = [one.cluster for one in self.servers.found.values() if one.cluster]
         routed = not self.linked and "connect_urls" in self.connection.info
-        return self.line.parallel_restores(self.clustered and (routed or len(set(clusters)) < len(clusters)))
+        return self.clustered and (routed or len(set(clusters)) < len(clusters))
 
     @property
     def imported(self) -> bool:

@@ -167,7 +167,8 @@ class AccountRestore:
         return with_recovery_point(result, min(filter(None, times), default=None), behind)
 
     def _parallel(self) -> int:
-        most = self._session.js.parallel_restores
+        js = self._session.js
+        most = js.line.parallel_restores(js.has_peers)
         return min(self._options.parallel or most, most)
 
     async def _one(self, member: Member, target: Target, slots: asyncio.Semaphore) -> RestoreResult:

@@ -118,7 +118,7 @@ class Demotion:
         self._bucket = SiteBucket(there.js, bucket)
         self._slots = asyncio.Semaphore(_AT_ONCE)
         js = there.js
-        self._restores = asyncio.Semaphore(js.parallel_restores)
+        self._restores = asyncio.Semaphore(js.line.parallel_restores(js.has_peers))
         self._planning = asyncio.Lock()
         self._target: Target | None = None
         self.warnings: list[Note] = []

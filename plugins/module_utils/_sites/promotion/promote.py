@@ -205,7 +205,7 @@ async def finish_restores(
 
     Their origins must be fenced. Raises SiteError if this host has no backup of such a stream.
     """
-    slots = asyncio.Semaphore(session.js.parallel_restores)
+    slots = asyncio.Semaphore(session.js.line.parallel_restores(session.js.has_peers))
     found = []
     for member in members:
         if member.half_restored and member.promotion is not None:

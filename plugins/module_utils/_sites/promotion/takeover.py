@@ -74,7 +74,7 @@ class TakeOver:
         self._root = root
         self._slots = asyncio.Semaphore(_AT_ONCE)
         js = session.js
-        self._restores = asyncio.Semaphore(js.parallel_restores)
+        self._restores = asyncio.Semaphore(js.line.parallel_restores(js.has_peers))
         self._revisions = {one.name: one.revision for one in members}
         self._copies = _by_source(members)
         self._origins: frozenset[str] | None = None
