@@ -13,6 +13,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from .apply import ApplyStory, ApplyTwins
+from .deployments.story import DeploymentStory
+from .deployments.twins import DeploymentTwins
 from .draw import BackupStory
 from .ordinary.story import OrdinaryStory
 from .ordinary.twins import OrdinaryTwins
@@ -33,6 +35,7 @@ class Family(NamedTuple):
 FAMILIES = {
     "apply": Family(ApplyStory, ApplyTwins),
     "backups": Family(BackupStory, Twins),
+    "deployments": Family(DeploymentStory, DeploymentTwins),
     "ordinary": Family(OrdinaryStory, OrdinaryTwins),
     "sites": Family(SiteStory, SiteTwins),
     "undo": Family(UndoStory, UndoTwins),

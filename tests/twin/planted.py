@@ -31,7 +31,8 @@ class Patch(NamedTuple):
 def plant(name, checkout, directory):
     """Copy the collection into the collections path `directory`, with a bug."""
     plugins = Path(directory) / "ansible_collections" / "natsops" / "jetstream" / "plugins"
-    shutil.copytree(Path(checkout) / "plugins", plugins)
+    for part in ("plugins", "meta", "playbooks", "roles"):
+        shutil.copytree(Path(checkout) / part, plugins.with_name(part))
     patch = PLANTED[name]
     (plugins / "module_utils" / patch.file).write_text(patch.applied(checkout), encoding="utf-8")
 

@@ -33,7 +33,7 @@ def shrink(case, fails, seconds, jobs=1):
 
 def _smaller(case):
     """Yield what is cut, and the case without it. Large cuts come first."""
-    if case.servers > 1:
+    if case.servers > 1 and case.verb["do"] != "server_loss":
         streams = [_without(one, "num_replicas", "placement") for one in case.streams]
         yield "servers", replace(case, servers=1, streams=streams)
     if case.traffic:

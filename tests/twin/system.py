@@ -84,6 +84,17 @@ class System:
             await asyncio.to_thread(self.endpoint.settle, timeout=PATIENCE)
         await self.connect(self.endpoint)
 
+    async def replace_node(self, node):
+        """A new server joins, and this one goes for good. It shuts down, so that its peers know that at once."""
+        cluster = self.endpoint
+        await self.disconnect()
+        await asyncio.to_thread(cluster.add_node)
+        await asyncio.to_thread(node.stop)
+        cluster.nodes.remove(node)
+        node.close()
+        await asyncio.to_thread(cluster.wait_meta_leader, PATIENCE)
+        await self.connect(cluster)
+
     async def connect(self, endpoint):
         self.endpoint = endpoint
         self.client = await oracle.connect(endpoint, connect_timeout=PATIENCE)
