@@ -24,6 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.place imp
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import with_evidence
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOOKING, VERSION
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.result_warnings import keep_in_results
 
 from . import directories
 from .command_line import HIDDEN, without_logins
@@ -73,6 +74,10 @@ class RunbookAction(CheckedAction):
     """An action that runs modules of its own."""
 
     _supports_check_mode = True
+
+    def __init__(self, *arguments: t.Any, **named: t.Any) -> None:
+        super().__init__(*arguments, **named)
+        keep_in_results(self)
 
     def given(self, task_vars: Json) -> Json:
         """The variables of the role. `<role>_peer` stands for `<role>_server`: the modules call a server a peer."""
@@ -134,7 +139,7 @@ class RunbookAction(CheckedAction):
         """The action plugin of a module."""
         loader = self._shared_loader_obj.action_loader
         name = self._shared_loader_obj.module_loader.find_plugin_with_context(name).action_plugin or name
-        return loader.get(
+        action = loader.get(
             name if loader.has_plugin(name) else "ansible.builtin.normal",
             task=task,
             connection=self._connection,
@@ -143,6 +148,8 @@ class RunbookAction(CheckedAction):
             templar=self._templar,
             shared_loader_obj=self._shared_loader_obj,
         )
+        keep_in_results(action)
+        return action
 
     def _defaults(self, name: str, login: Json | None) -> Json:
         """The `module_defaults` of the play for a module; `login` stands in for those of the group."""
