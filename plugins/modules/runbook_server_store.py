@@ -13,19 +13,20 @@ author:
   - The natsops.jetstream authors (@natsops)
 description:
   - Internal. Used only by this collection's roles, and may change in any release.
-  - Runs on a nats-server host and requires no additional libraries. It never deletes data.
+  - Runs on a nats-server host and requires no additional libraries. Only O(operation=delete) deletes data.
 options:
   operation:
     description: >-
       V(wipe) moves the data aside, V(copy) copies it next to the store, and V(read) returns a batch of files.
+      V(delete) and V(measure) were added in 1.3.0. They delete the data, and return its size.
     type: str
     required: true
-    choices: [wipe, copy, read]
+    choices: [wipe, delete, copy, read, measure]
   store_dir:
     description: The store directory from the inventory. It must match O(reported).
     type: str
   reported:
-    description: The store directory reported by the server. Required unless O(operation=read).
+    description: The store directory reported by the server. Required to wipe, delete or copy.
     type: str
   first:
     description: Index of the first file to read. If omitted, O(operation=read) returns only RV(fingerprint).
@@ -70,6 +71,27 @@ next:
   description: The O(first) value for the next batch. V(null) after the last batch.
   type: int
   returned: with O(first)
+size:
+  description: Size of the store, in bytes.
+  type: int
+  returned: when O(operation=measure)
+  version_added: 1.3.0
+free:
+  description: Free space on its disk, in bytes.
+  type: int
+  returned: when O(operation=measure)
+  version_added: 1.3.0
+total:
+  description: Size of its disk, in bytes.
+  type: int
+  returned: when O(operation=measure)
+  version_added: 1.3.0
+old_stores:
+  description: The directories that wipes have left.
+  type: list
+  elements: str
+  returned: when O(operation=measure)
+  version_added: 1.3.0
 duration:
   description: Module run time, in seconds.
   type: float

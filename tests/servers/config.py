@@ -66,7 +66,7 @@ class Options:
     domain: str | None = None
     max_payload: int | None = None
     max_mem: int = GIB
-    max_file: int = 64 * GIB
+    max_file: int | None = 64 * GIB
     encryption: Literal["aes", "chacha"] | None = None
     user_claims: dict[str, Any] = field(default_factory=dict)
     tags: dict[str, list[str]] = field(default_factory=dict)
@@ -174,6 +174,7 @@ class Setup:
         }
         if options.jetstream:
             limits = {"max_mem": options.max_mem, "max_file": options.max_file}
+            limits = {name: size for name, size in limits.items() if size is not None}
             config["jetstream"] = {"store_dir": str(store), **limits}
             if options.domain:
                 config["jetstream"]["domain"] = options.domain

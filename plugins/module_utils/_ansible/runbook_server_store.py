@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import os
+import shutil
 
 from .._cluster import server_store
 from .argspec import ArgumentSpec
@@ -15,7 +16,7 @@ from .module import Context, Outcome
 
 SERVER_STORE = ArgumentSpec(
     {
-        "operation": {"type": "str", "required": True, "choices": ["wipe", "copy", "read"]},
+        "operation": {"type": "str", "required": True, "choices": ["wipe", "delete", "copy", "read", "measure"]},
         "store_dir": {"type": "str"},
         "reported": {"type": "str"},
         "first": {"type": "int"},
@@ -30,15 +31,22 @@ async def operate(context: Context) -> Outcome:
     store = server_store.locate(params["store_dir"] or "", params["reported"] or "")
     if params["operation"] == "read":
         return Outcome(False, {"store": store, **_read(store, params["first"])})
+    if params["operation"] == "measure":
+        disk = shutil.disk_usage(store)
+        sizes = {"size": server_store.size_of(store), "free": disk.free, "total": disk.total}
+        return Outcome(False, {"store": store, **sizes, "old_stores": server_store.old_stores(store)})
     if not params["reported"]:
         raise server_store.ServerStoreError(
             f"No server has confirmed that {store} is its store directory. Set the reported option."
         )
-    wipes = params["operation"] == "wipe"
-    server_store.require_space(store, store if wipes else os.path.dirname(store))
+    wipes, deletes = params["operation"] == "wipe", params["operation"] == "delete"
+    if not deletes:
+        server_store.require_space(store, store if wipes else os.path.dirname(store))
     if context.check_mode:
         return Outcome(True, {"store": store})
     with server_store.locked(store):
+        if deletes:
+            return Outcome(server_store.delete(store), {"store": store})
         target = server_store.move_aside(store) if wipes else server_store.copy_aside(store)
     return Outcome(bool(target), {"store": store, "target": target})
 

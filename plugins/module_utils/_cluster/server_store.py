@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The store directory of a nats-server, on that server's host. Nothing in it is ever deleted."""
+"""The store directory of a nats-server, on that server's host. Only `delete` removes data."""
 
 from __future__ import annotations
 
@@ -26,9 +26,10 @@ from .._nats.errors import NatsError
 
 #: A server creates this directory in its `store_dir`, and reports the path of it.
 _STORE = "jetstream"
-_NOT_DATA = ("lost+found", f"{_STORE}.wiped-")
-# Without max_file_store, a server uses this part of the space that is free at its start.
-_USABLE = 0.75
+_WIPED = f"{_STORE}.wiped-"
+_NOT_DATA = ("lost+found", _WIPED)
+#: Without max_file_store, a server uses this part of the space that is free at its start.
+USABLE = 0.75
 # Bytes. Ansible holds several copies of a module's result in memory.
 _PART = 32 << 20
 
@@ -73,10 +74,20 @@ def fingerprint(store: str) -> str:
     return hashlib.sha256(ascii(listed).encode()).hexdigest()[:16]
 
 
+def size_of(store: str) -> int:
+    """The bytes in the files of a store."""
+    return sum(status.st_size for status in contents(store).values())
+
+
+def old_stores(store: str) -> list[str]:
+    """The directories that wipes have left."""
+    parents = [one for one in (os.path.dirname(store), store) if os.access(one, os.R_OK)]
+    return sorted(os.path.join(one, name) for one in parents for name in names_in(one) if name.startswith(_WIPED))
+
+
 def require_space(store: str, directory: str) -> None:
     """Raise ServerStoreError unless the data of the store fits into `directory` once more."""
-    needed = sum(status.st_size for status in contents(store).values())
-    if lacking := lacking_room(directory, int(needed / _USABLE)):
+    if lacking := lacking_room(directory, int(size_of(store) / USABLE)):
         raise ServerStoreError(
             f"{lacking} The disk must hold a second copy of the store. Free some space.", error="no_space"
         )
@@ -98,7 +109,7 @@ def move_aside(store: str) -> str:
 
     The store directory itself stays, with its owner, ACL and security label. It may be a mount point.
     """
-    names = [name for name in names_in(store) if not name.startswith(_NOT_DATA)]
+    names = _data_in(store)
     if not names:
         return ""
     try:
@@ -108,6 +119,19 @@ def move_aside(store: str) -> str:
             raise
     # The parent is another file system, or not ours. A server ignores a directory that is named after no account.
     return _move(store, names, _unused_path(store, "wiped"))
+
+
+def delete(store: str) -> bool:
+    """Delete the data, and return whether there was any. It moves first, so that no server finds half a stream."""
+    names, trash = _data_in(store), os.path.join(store, f"{_WIPED}deleting")
+    remove_path(trash)
+    if names:
+        remove_path(_move(store, names, trash))
+    return bool(names)
+
+
+def _data_in(store: str) -> list[str]:
+    return [name for name in names_in(store) if not name.startswith(_NOT_DATA)]
 
 
 def _move(store: str, names: list[str], target: str) -> str:

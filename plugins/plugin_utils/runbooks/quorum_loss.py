@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
-from .shared import cluster, comparison, drafts, fence, loss, pods, routes, verdict
+from .shared import capacity, cluster, comparison, drafts, fence, loss, pods, routes, verdict
 from .shared.facts import BaseDecision, Output, Preview
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -554,6 +554,7 @@ def conclude(facts: Facts) -> Draft:
     comparison.add_to_report(facts, report, again, about=dead, told=told)
     _report_sourcing(ran(facts.get("sourcing")), report)
     _report_saves(report)
+    capacity.report_copies(report)
     fence.add_to_report(facts, report)
     return report
 

@@ -20,14 +20,15 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
 
 from .report import Draft, sentence_of
-from .shared import cluster, files, maintenance, pods
+from .shared import capacity, cluster, files, maintenance, pods
+from .shared.hosts import HostedServer
 from .shared.maintenance import MaintenanceDecision, MaintenanceFacts, MaintenanceVariables
-from .shared.modules import PEER_EVACUATE, WRITE, Ask, checked, has_failed
+from .shared.modules import PEER_EVACUATE, WRITE, Ask, ServerStore, checked, has_failed, ran
 from .shared.results import Evacuation, Server, Slurp
 from .shared.runbook import Runbook
 from .shared.statefulset import WIPE, StatefulSet
 from .shared.steps import StepRunner
-from .shared.supervisors import need_verbs, preflight
+from .shared.supervisors import Machines, Supervisor, need_verbs, preflight
 
 if t.TYPE_CHECKING:
     from typing_extensions import ReadOnly
@@ -37,6 +38,10 @@ _NOTE = "latest-replaced-disks.json"
 _VERBS = ("stop", "wipe", "start")
 
 
+class Variables(MaintenanceVariables, total=False):
+    keep_store: bool
+
+
 class Note(t.TypedDict, total=False):
     """`replaced`: by name, the id that each finished server had on its new disk. `stopped`: the server in work."""
 
@@ -44,11 +49,18 @@ class Note(t.TypedDict, total=False):
     stopped: str
     #: The store directory that it reported before its stop.
     store_dir: str
+    #: Whether its inventory host has wiped it. The disk may have no space for a second old store.
+    wiped: bool
+    #: For the closing message, by server: its storage limit before the replacement, and the old stores on its host.
+    limits: dict[str, int]
+    old_stores: dict[str, list[str]]
 
 
 class Decision(MaintenanceDecision, total=False):
     todo: list[str]
-    replaced: dict[str, str]
+    note: Note
+    #: The server that an interrupted run has already wiped and started.
+    started: str
     stores: dict[str, str]
 
 
@@ -57,13 +69,16 @@ class Facts(MaintenanceFacts, total=False):
     note: Note
     #: For each server, the evacuation of its only copies in check mode.
     previews: dict[str, Evacuation]
+    #: The disks of the servers that are wiped through their inventory hosts.
+    disks: dict[str, ServerStore]
+    keep_store: bool
     decision: ReadOnly[Decision]
 
 
 Runner = StepRunner[MaintenanceVariables, Decision]
 
 
-def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
     supervisor = maintenance.look(ask, own, facts, WIPE)
     facts["note_path"] = _note_path(own)
@@ -73,11 +88,24 @@ def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
     maintenance.need_whole(
         facts, [*pods.held_servers(facts), *(one for one in todo if one == facts["note"]["stopped"])]
     )
-    facts["effects"] = {one: preflight(supervisor, _last_report(facts, one), facts["cluster"], *_VERBS) for one in todo}
+    wipe = [one for one in todo if one != _started(facts)]
+    facts["effects"] = {one: preflight(supervisor, _last_report(facts, one), facts["cluster"], *_VERBS) for one in wipe}
     if not cluster.dead_members(facts["cluster"]):
         options = {"only_copies": True, "accounts": own["accounts"]}
-        facts["previews"] = {one: ask(PEER_EVACUATE, {"peer": one, **options}, check=True) for one in todo}
+        facts["previews"] = {one: ask(PEER_EVACUATE, {"peer": one, **options}, check=True) for one in wipe}
+    hosts = {one: host for one in wipe if (host := _wiping_host(supervisor, one))}
+    facts["disks"] = {one: host.measure(_last_report(facts, one)["store_dir"]) for one, host in hosts.items()}
+    facts["keep_store"] = own["keep_store"]
     return decide(facts, todo)
+
+
+def _started(facts: Facts) -> str:
+    server = facts["note"]["stopped"]
+    return server if facts["note"].get("wiped") and cluster.server_of(facts["cluster"], server).get("alive") else ""
+
+
+def _wiping_host(supervisor: Supervisor, server: str) -> HostedServer | None:
+    return supervisor.hosted("wipe", server) if isinstance(supervisor, Machines) else None
 
 
 def _last_report(facts: Facts, name: str) -> Server:
@@ -102,11 +130,14 @@ def read_note(slurped: Slurp) -> Note:
             "replaced": dict(note["replaced"]),
             "stopped": str(note["stopped"]),
             "store_dir": str(note.get("store_dir", "")),
+            "wiped": note.get("wiped") is True,
+            "limits": {name: int(limit) for name, limit in dict(note.get("limits", {})).items()},
+            "old_stores": {name: list(map(str, paths)) for name, paths in dict(note.get("old_stores", {})).items()},
         }
     except InputError:
         raise
     except (KeyError, TypeError, ValueError):
-        return {"replaced": {}, "stopped": ""}
+        return {"replaced": {}, "stopped": "", "limits": {}, "old_stores": {}}
 
 
 def chosen(facts: Facts) -> tuple[list[str], list[str]]:
@@ -126,7 +157,9 @@ def chosen(facts: Facts) -> tuple[list[str], list[str]]:
     # A server has a new id after each start. One that has restarted since may be meant again.
     todo = [one for one in servers if note["replaced"].get(one, "-") != cluster.server_of(picture, one)["id"]]
     off = cluster.dead_members(picture)
-    return servers, sorted(todo, key=lambda one: (one not in off, one == picture["meta"]["leader"]))
+    return servers, sorted(
+        todo, key=lambda one: (one not in off, one != note["stopped"], one == picture["meta"]["leader"])
+    )
 
 
 def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
@@ -137,6 +170,9 @@ def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
     release = [one for one in held if one not in todo]
     plan = pods.release_steps(release)
     for server in todo:
+        if server == _started(facts):
+            plan.append({"step": "catch_up", "object": server, "reason": "an interrupted run has replaced its disk"})
+            continue
         preview = (facts.get("previews") or {}).get(server) or {}
         if has_failed(preview):
             raise InputError(sentence_of(preview))
@@ -147,19 +183,29 @@ def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
         disk = facts["effects"][server]
         plan.append({"step": "replace", "object": server, "reason": "other servers have all its data", "effect": disk})
     at_risk = [one for each in (facts.get("previews") or {}).values() for one in each.get("sources_at_risk") or ()]
+    disks = facts.get("disks", {})
+    forecasts = [capacity.forecast(picture, one, disks[one], keeps=facts["keep_store"]) for one in disks]
     return {
         "servers": facts["servers"],
         "todo": list(todo),
         "members": cluster.members(picture),
         "off": cluster.dead_members(picture),
         "release": release,
-        "replaced": facts["note"]["replaced"],
+        "note": {**facts["note"], "limits": _limits_before(facts, todo)},
+        "started": _started(facts),
         "stores": {one: _last_report(facts, one)["store_dir"] for one in todo},
         "confirmed": cluster.check_confirmations("replace_disks_confirm", facts["confirm"], facts["servers"]),
         "evidence": [cluster.arithmetic(picture), *(pods.describe(seen or {}, one) for one in held)],
-        "warnings": [one.to_result() for one in warn_of_sources(at_risk)],
+        "warnings": [*(one.to_result() for one in warn_of_sources(at_risk)), *filter(None, forecasts)],
         "plan": plan,
     }
+
+
+def _limits_before(facts: Facts, todo: t.Sequence[str]) -> dict[str, int]:
+    """The server in work may already have started with a lower limit, so the note has the right one."""
+    untouched = [one for one in todo if one != facts["note"]["stopped"]]
+    now = {one: capacity.limit_of(cluster.server_of(facts["cluster"], one)) for one in untouched}
+    return {**facts["note"]["limits"], **now}
 
 
 def _need_votes(facts: Facts, todo: t.Sequence[str]) -> None:
@@ -189,11 +235,12 @@ def act(runner: Runner) -> None:
     """Raises InputError. A second run goes on with the server that was in work."""
     runner.release(runner.decision["release"])
     runner.wait_for_catch_up(*(one for one in runner.decision["release"] if one in runner.decision["members"]))
-    finished = dict(runner.decision["replaced"])
+    note, stores = runner.decision["note"], runner.decision["stores"]
     for server in runner.decision["todo"]:
-        _write_note(runner, finished, server)
-        finished[server] = _replace(runner, server)
-        _write_note(runner, finished, "")
+        note["replaced"][server] = _replace(runner, server)
+        host = _wiping_host(runner.supervisor, server)
+        note["old_stores"][server] = host.old_stores(stores[server]) if host else []
+        _write_note(runner, "")
 
 
 def _replace(runner: Runner, server: str) -> str:
@@ -219,10 +266,15 @@ def _replace(runner: Runner, server: str) -> str:
         streams, consumers = text.count(back["streams"], "stream"), text.count(back["consumers"], "consumer")
         return f"{streams} and {consumers} caught up"
 
-    maintenance.stop_safely(runner, server, empty)
-    old = _disk(runner, server)
-    runner.wipe(server, runner.decision["stores"][server])
-    runner.start(server)
+    old = ""
+    if server != runner.decision["started"]:
+        _write_note(runner, server)
+        maintenance.stop_safely(runner, server, empty)
+        old = _disk(runner, server)
+        runner.wipe(server, runner.decision["stores"][server])
+        if _wiping_host(runner.supervisor, server):
+            _write_note(runner, server, wiped=True)
+        runner.start(server)
     runner.step("catch_up", server, prove)
     return ids[0]
 
@@ -231,14 +283,29 @@ def _disk(runner: Runner, server: str) -> str:
     return runner.supervisor.disk(server) if isinstance(runner.supervisor, StatefulSet) else ""
 
 
-def _write_note(runner: Runner, finished: dict[str, str], stopped: str) -> None:
-    note = {"replaced": finished, "stopped": stopped, "store_dir": runner.decision["stores"].get(stopped, "")}
-    content = json.dumps(stamped(note), indent=4) + "\n"
+def _write_note(runner: Runner, stopped: str, *, wiped: bool = False) -> None:
+    in_work = {"stopped": stopped, "store_dir": runner.decision["stores"].get(stopped, ""), "wiped": wiped}
+    content = json.dumps(stamped({**runner.decision["note"], **in_work}), indent=4) + "\n"
     checked(runner.ask(WRITE, {"files": {_note_path(runner.own): content}}))
 
 
 def _disks(servers: t.Sequence[str]) -> str:
     return f"the {'disk' if len(servers) == 1 else 'disks'} of {', '.join(servers)}"
+
+
+def look_again(ask: Ask, own: MaintenanceVariables, facts: Facts) -> None:
+    """Also read the note, which covers the servers of an interrupted run."""
+    maintenance.look_again(ask, own, facts)
+    if facts["acted"]:
+        facts["note"] = read_note(files.read(ask, facts["note_path"]))
+
+
+def _remaining_steps(facts: Facts) -> str:
+    if not (after := ran(facts.get("after"))):
+        return ""
+    note, servers = facts["note"], facts["servers"]
+    old_stores = [path for one in servers for path in note["old_stores"].get(one, ())]
+    return capacity.remaining_steps(old_stores, {one: note["limits"].get(one, 0) for one in servers}, after)
 
 
 def conclude(facts: Facts) -> Draft:
@@ -248,10 +315,10 @@ def conclude(facts: Facts) -> Draft:
         "replace_disks",
         facts,
         planned=f"to replace {_disks(facts.get('decision', {}).get('todo') or servers)}",
-        done=f"Replaced {_disks(servers)}. All replicas have caught up.",
+        done=f"Replaced {_disks(servers)}. All replicas have caught up.{_remaining_steps(facts)}",
         nothing=f"An earlier run replaced {_disks(servers)}. To repeat the replacement, delete "
         f"{facts.get('note_path')}.",
     )
 
 
-RUNBOOK = Runbook(look, conclude, act=act, look_again=maintenance.look_again, stats={"servers": []})
+RUNBOOK = Runbook(look, conclude, act=act, look_again=look_again, stats={"servers": []})

@@ -1,6 +1,7 @@
 ---
 replace_disks_servers: []
 replace_disks_confirm: []
+replace_disks_keep_store: true
 replace_disks_commands: "{{ jetstream_commands | default({}) }}"
 replace_disks_wait_timeout: 600.0
 replace_disks_system: "{{ jetstream_system | default({}) }}"

@@ -21,6 +21,13 @@ argument_specs:
         type: list
         elements: str
         default: []
+      replace_disks_keep_store:
+        description:
+          - Whether an inventory host keeps the old store on its disk. V(false) deletes it once other servers have all its data.
+          - A kept store needs free space, and lowers the storage limit of a server without C(max_file_store).
+        type: bool
+        default: true
+        version_added: 1.3.0
       replace_disks_commands:
         description:
           - Commands to run on the backup host, by server name. Each command is a list of arguments.

@@ -144,6 +144,7 @@ def test_quorum_loss(apps, tmp_path, version, step, expected, service):
         done = runbooks.run("quorum_loss", quorum_loss_dead=["n2", "n3"], quorum_loss_confirm_dead=["n2", "n3"])
         assert (done.code, statuses(done, step), n2.service()) == (0, expected, service), done.output
         (copy,) = n1.store.glob("jetstream.copy-*")
+        assert done.names(f"n1:{STORE_DIR}/{copy.name}", "max_file_store"), done.output
         block = "APP/streams/MINE/msgs/1.blk"
         assert (copy / block).read_bytes() == (n1.store / "jetstream" / block).read_bytes()
         assert (copy / block).stat().st_uid == n1.store.stat().st_uid != 0

@@ -49,6 +49,16 @@ def test_a_second_wipe_changes_nothing(store):
     assert sorted(path.read_text() for path in kept.glob("*/1.blk")) == ["APP", "SYS"]
 
 
+def test_a_deletion_finishes_a_killed_one_and_spares_earlier_wipes(store, tmp_path):
+    for name in ("jetstream.wiped-deleting/OLD", "jetstream.wiped-20260101T000000Z/APP"):
+        (store / name).mkdir(parents=True)
+    (store / "LINKED").symlink_to(tmp_path / "other")
+    assert [server_store.delete(str(store)) for _run in range(2)] == [True, False]
+    assert sorted(os.listdir(store)) == ["jetstream.wiped-20260101T000000Z", "lost+found"]
+    assert server_store.old_stores(str(store)) == [str(store / "jetstream.wiped-20260101T000000Z")]
+    assert os.listdir(tmp_path / "other") == ["jetstream"]
+
+
 @pytest.mark.parametrize("operation", [server_store.move_aside, server_store.copy_aside])
 def test_runs_in_the_same_second_keep_their_data_apart(store, monkeypatch, operation):
     monkeypatch.setattr(server_store, "now", lambda _digits: "2026-01-01T00:00:00Z")

@@ -9,7 +9,9 @@ import time
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import Overdue, time_limit
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import autostart
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.hosts import HostError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.supervisors import Machines
 
 from unit.mentions import Mentions
 from unit.report.clusters import picture
@@ -19,6 +21,7 @@ from unit.report.test_repair_steps import LAST, LOST, STOPPED, WHOLE, host_with,
 
 pytestmark = pytest.mark.usefixtures("pauses")
 REPORTING = {**WHOLE, "servers": [{**one, "store_dir": "/d/jetstream"} for one in WHOLE["servers"]]}
+DISK = {"size": 0, "free": 1 << 50, "total": 1 << 50}
 NO_SERVICE = failure("Could not find the requested service nats-server: host")
 
 
@@ -27,7 +30,7 @@ class Machine:
 
     def __init__(self, name, result=None, **variables):
         self.name, self.variables, self.changes = name, variables, []
-        self.result = result or {"changed": True, "store": "/d/jetstream", "target": "/d/aside"}
+        self.result = result or {"changed": True, "store": "/d/jetstream", "target": "/d/aside", **DISK}
 
     def variable(self, name):
         return self.variables.get(name, "")
@@ -42,6 +45,11 @@ class Unusable(Machine):
         raise HostError(f"{name} of {self.name} is undefined.")
 
 
+def states(machine):
+    restore = autostart.command("nats-server", restore=True)
+    return [one.get("state") or ("restore" if one["argv"] == restore else "disable") for one in machine.changes]
+
+
 def inventory(*machines):
     return {"hosts": {one.name: one for one in machines}.get}
 
@@ -50,7 +58,7 @@ def test_a_command_replaces_one_operation():
     own = {**inventory(Machine("n3", jetstream_service="nats")), "commands": {"n3": {"wipe": ["true"]}}}
     report = play("replace_disks", host_with(WHOLE), servers=["n3"], **own)
     assert report["plan"][0]["effect"] == Mentions(
-        "stops", "disables", "nats on n3", "wipe command", "starts", "enables", "nats on n3"
+        "stops", "disables", "nats on n3", "wipe command", "starts", "nats on n3", "boot setting"
     )
 
 
@@ -64,7 +72,23 @@ def test_a_service_that_runs_again_is_not_wiped():
     n3 = Machine("n3")
     _taken, failed = take_steps("replace_disks", host_with(*[REPORTING] * 3, STOPPED), **LAST, **inventory(n3))
     assert failed == Mentions("n3", "not wiped", "running")
-    assert n3.changes == [{"name": "nats-server", "state": "stopped", "enabled": False}]
+    assert states(n3) == ["disable", "stopped"]
+
+
+def test_without_systemd_the_service_module_disables_the_service():
+    n3 = Machine("n3")
+    n3.result["rc"] = autostart.UNSUPPORTED
+    Machines(host_with(WHOLE), variables("replace_disks", **inventory(n3))).stop("n3")
+    assert n3.changes[1:] == [{"name": "nats-server", "enabled": False}, {"name": "nats-server", "state": "stopped"}]
+
+
+def test_a_start_command_does_not_leave_the_service_disabled():
+    n3 = Machine("n3")
+    own = variables("replace_disks", commands={"n3": {"start": ["true"]}}, **inventory(n3))
+    machines = Machines(host_with(WHOLE), own)
+    machines.stop("n3")
+    machines.start("n3")
+    assert states(n3) == ["disable", "stopped", "restore"]
 
 
 def test_only_a_dead_server_leaves_without_a_stop():
@@ -136,7 +160,7 @@ def test_a_server_with_too_few_routes_is_stopped_only_through_its_own_service(su
     own = variables("quorum_loss", commands=commands, **LOST, **inventory(survivor("n1"), n2))
     plan = engine.plan("quorum_loss", own, host, check_mode=False)
     done, failed = engine.act({**own, "verb": "quorum_loss"}, host, plan["decision"], print)
-    assert [one["state"] for one in n2.changes] == ([] if problem else ["stopped"])
+    assert states(n2) == ([] if problem else ["disable", "stopped"])
 
     known = {**plan, "done": {"runner": done}, "failure": failed, "check_mode": False}
     report = engine.finish("quorum_loss", own, host, {**known, "started_at": "2026-11-22T10:00:00Z"})[0]
@@ -155,7 +179,7 @@ def test_a_start_is_tried_only_if_the_plan_allows_it(status):
     decision = engine.plan("node_loss", own, host, check_mode=False)["decision"]
     n2.result = {"changed": True}
     done, failed = engine.act({**own, "verb": "node_loss"}, host, decision, print)
-    assert [one["state"] for one in n2.changes] == ([] if status in problems else ["started"])
+    assert states(n2) == ([] if status in problems else ["restore", "started"])
     (planned,), (result,) = [one for one in decision["plan"] if one["step"] == "start"], done["steps"]
     assert (result["status"], failed) == (status, "")
     assert (planned["effect"] == f"CANNOT BE STARTED: {result['detail']}") == (status in problems)

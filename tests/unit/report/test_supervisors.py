@@ -96,7 +96,7 @@ def test_the_plan_names_streams_that_can_skip_messages(verb):
 def test_the_note_of_a_newer_version_is_refused_and_a_damaged_one_is_not_believed():
     with pytest.raises(InputError, match="version 2"):
         replace_disks.read_note(note(version=2))
-    assert replace_disks.read_note(note(replaced=5)) == {"replaced": {}, "stopped": ""}
+    assert replace_disks.read_note(note(replaced=5)) == {"replaced": {}, "stopped": "", "limits": {}, "old_stores": {}}
 
 
 def statefulset(*claims, **spec):

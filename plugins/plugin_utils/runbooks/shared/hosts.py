@@ -10,14 +10,18 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import is_local
 
 from ..report import Json, sentence_of
+from . import autostart
 from .commands import timeout_of
-from .modules import SERVER_STORE, SERVICE, Host, R, ServerStore, has_failed
-from .results import Picture, Result, Server
+from .modules import COMMAND, SERVER_STORE, SERVICE, Host, R, ServerStore, Service, has_failed
+from .results import Command, Picture, Server
 from .variables import ClusterVariables
 
+DELETE_INSTEAD = "To delete each old store once other servers have its data, set replace_disks_keep_store to false."
 _SERVICE = "nats-server"
 # Machines behind one address differ in one of these.
 _LOGIN = ("ansible_port", "ansible_ssh_port", "ansible_user", "ansible_ssh_common_args")
+# Such a unit can run, but systemd cannot start it after a stop.
+_NOT_RESTARTABLE = ("transient", "masked", "masked-runtime")
 
 
 class HostError(InputError):
@@ -61,26 +65,58 @@ class HostedServer:
         """What `run` would do."""
         if verb in ("wipe", "copy"):
             store = self._change_store(verb, server.get("store_dir") or "", check=True)["store"]
+            if self._deletes(verb):
+                return f"deletes {self.host.name}:{store}"
             return f"{'moves' if verb == 'wipe' else 'copies'} {self.host.name}:{store} aside"
-        if self.is_running():
+        service = self._change_service({"state": "stopped"}, check=True)
+        if service["changed"]:
             self._need_own_service(picture)
+            if verb == "start" and (kind := service.get("status", {}).get("UnitFileState")) in _NOT_RESTARTABLE:
+                raise HostError(
+                    f"The unit {self._service} on {self.host.name} is {kind}, so it would not start again. Install or "
+                    "unmask it, or define a start command for the server in jetstream_commands."
+                )
         elif server.get("alive"):
             raise HostError(
                 f"{self._server} responds, but the service {self._service} is not running on {self.host.name}. Check"
                 " jetstream_service and ansible_host."
             )
-        effect = "stops and disables" if verb == "stop" else "starts and enables"
-        return f"{effect} {self._service} on {self.host.name}"
+        where = f"{self._service} on {self.host.name}"
+        return f"stops and disables {where}" if verb == "stop" else f"starts {where} with its previous boot setting"
 
     def run(self, verb: str, store: str = "") -> str:
         """Stop, start, wipe or copy it. `store`: the directory that the server has reported."""
         if verb in ("wipe", "copy"):
-            target = self._change_store(verb, store)["target"]
+            done = self._change_store(verb, store)
+            if self._deletes(verb):
+                return f"deleted the data in {self.host.name}:{done['store']}"
+            target = done["target"]
             return f"the data is kept in {self.host.name}:{target}" if target else "the store is already empty"
+        starts = verb == "start"
         # Disabled, it stays off after a reboot too.
-        state, boot = ("started", "enabled") if verb == "start" else ("stopped", "disabled")
-        self._change_service({"state": state, "enabled": verb == "start"})
-        return f"{self._service} on {self.host.name} is {state} and {boot}"
+        self.set_autostart(restore=starts)
+        self._change_service({"state": "started" if starts else "stopped"})
+        return f"{self._service} on {self.host.name} is {'started' if starts else 'stopped and disabled'}"
+
+    def set_autostart(self, *, restore: bool) -> None:
+        """Keep the service from starting at boot, or undo that."""
+        argv = autostart.command(self._service, restore=restore)
+        done = self.host.run(COMMAND, {"argv": argv, "expand_argument_vars": False}, self._timeout("stop"))
+        if done.get("rc") == autostart.UNSUPPORTED:
+            self._change_service({"enabled": restore})
+        else:
+            result: Command = {**done, "msg": done.get("stderr") or done.get("msg", "")}
+            self._checked(result, f"change the boot setting of {self._service}", "")
+
+    def measure(self, store: str) -> ServerStore:
+        """The sizes of the store and of its disk, and the old stores there."""
+        options = {"operation": "measure", "reported": store}
+        done = self.host.run(SERVER_STORE, options, self._timeout("wipe"), check=True)
+        return self._checked(done, f"measure the store of {self._server}", "")
+
+    def old_stores(self, store: str) -> list[str]:
+        """The directories that wipes have left, each with the host's name."""
+        return [f"{self.host.name}:{path}" for path in self.measure(store)["old_stores"]]
 
     def is_running(self) -> bool:
         """Whether the service runs."""
@@ -104,19 +140,25 @@ class HostedServer:
                     "jetstream_service."
                 )
 
-    def _change_service(self, state: Json, *, check: bool = False) -> Result:
+    def _change_service(self, state: Json, *, check: bool = False) -> Service:
         done = self.host.run(SERVICE, {"name": self._service, **state}, self._timeout("stop"), check=check)
         remedy = "Check jetstream_service, and that the remote user can become root."
         return self._checked(done, f"control the service {self._service}", remedy)
+
+    def _deletes(self, verb: str) -> bool:
+        return verb == "wipe" and self._own.get("keep_store") is False
 
     def _change_store(self, verb: str, reported: str, *, check: bool = False) -> ServerStore:
         if not reported:
             raise HostError(
                 f"{self._server} has not reported its store directory. Start the server, and rerun the runbook."
             )
-        options = {"operation": verb, "store_dir": self.host.variable("jetstream_store_dir"), "reported": reported}
+        operation, configured = "delete" if self._deletes(verb) else verb, self.host.variable("jetstream_store_dir")
+        options = {"operation": operation, "store_dir": configured, "reported": reported}
         done = self.host.run(SERVER_STORE, options, self._timeout("wipe" if check else verb), check=check)
         remedy = f"Alternatively, define a {verb} command for the server in jetstream_commands."
+        if verb == "wipe" and done.get("error") == "no_space":
+            remedy = f"{DELETE_INSTEAD} {remedy}"
         return self._checked(done, f"{verb} the store of {self._server}", remedy)
 
     def _timeout(self, verb: str) -> float:

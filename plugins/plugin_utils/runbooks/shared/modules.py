@@ -47,6 +47,16 @@ class ServerStore(Result, total=False):
     fingerprint: str
     content: str
     next: int | None
+    size: int
+    free: int
+    total: int
+    old_stores: list[str]
+
+
+class Service(Result, total=False):
+    """The result of ansible.builtin.service. `status`: the properties of a systemd unit."""
+
+    status: dict[str, str]
 
 
 class Module(str, t.Generic[R]):
@@ -80,7 +90,7 @@ SERVER_STORE = Module[ServerStore]("runbook_server_store")
 COMMAND = Module[results.Command]("ansible.builtin.command")
 FILE = Module[Result]("ansible.builtin.file")
 FIND = Module[results.Find]("ansible.builtin.find")
-SERVICE = Module[Result]("ansible.builtin.service")
+SERVICE = Module[Service]("ansible.builtin.service")
 SLURP = Module[results.Slurp]("ansible.builtin.slurp")
 STAT = Module[results.Stat]("ansible.builtin.stat")
 UNARCHIVE = Module[Result]("ansible.builtin.unarchive")

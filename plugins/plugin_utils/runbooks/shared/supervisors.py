@@ -46,19 +46,22 @@ class Machines:
     def __init__(self, ask: Ask, own: ClusterVariables) -> None:
         self._ask = ask
         self._own = own
+        self._stopped: set[str] = set()
 
     def can(self, verb: str, server: str) -> bool:
-        return bool(self.command(verb, server) or self._hosted(verb, server))
+        return bool(self.command(verb, server) or self.hosted(verb, server))
 
     def preview(self, verb: str, server: Server, picture: Picture) -> str:
-        hosted = self._hosted(verb, server["name"])
+        hosted = self.hosted(verb, server["name"])
         return hosted.preview(verb, server, picture) if hosted else f"runs the {verb} command"
 
     def stop(self, server: str, *, dead: bool = False) -> str:  # noqa: ARG002 - a machine knows no difference
-        return self.run("stop", server)
+        detail = self.run("stop", server)
+        self._stopped.add(server)
+        return detail
 
     def wipe(self, server: str, store: str) -> str:
-        hosted = self._hosted("stop", server)
+        hosted = self.hosted("stop", server)
         if hosted and hosted.is_running():
             raise HostError(
                 f"{server} was not wiped: its service is running. Find out what restarts it, and rerun the runbook."
@@ -66,11 +69,13 @@ class Machines:
         return self.run("wipe", server, store)
 
     def start(self, server: str, *, dead: bool = False) -> str:  # noqa: ARG002 - a machine knows no difference
+        if server in self._stopped and self.command("start", server) and (hosted := self.hosted("stop", server)):
+            hosted.set_autostart(restore=True)  # The command does not know that the stop has disabled the service.
         return self.run("start", server)
 
     def run(self, verb: str, server: str, store: str = "") -> str:
         """Run any operation that the server has, also `copy`. Raises HostError if it fails."""
-        if hosted := self._hosted(verb, server):
+        if hosted := self.hosted(verb, server):
             return hosted.run(verb, store)
         seconds = self._own["wait_timeout"]
         done = self._ask(COMMAND, commands.options_of(verb, self.command(verb, server), seconds))
@@ -88,7 +93,8 @@ class Machines:
             )
         return entry.get(verb) or []
 
-    def _hosted(self, verb: str, server: str) -> HostedServer | None:
+    def hosted(self, verb: str, server: str) -> HostedServer | None:
+        """The server on its inventory host, if this operation goes through that."""
         return None if self.command(verb, server) else hosted_server(self._own, server)
 
 
