@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import subprocess
 import sys
@@ -20,6 +21,8 @@ from servers.hosted import HostedCluster
 
 #: The most tasks that a green run may show, the skipped ones included.
 MOST_TASKS = 15
+#: What lets a command destroy data without a plan or a question. No report of assess may have it.
+CONFIRMED = re.compile(r"_confirm\w*[=\\\"]|accept_(?:loss_of|data_loss|stale)[=\\\"]|nats [^.]* (?:--force|-f)\b")
 
 
 @dataclass(frozen=True)
@@ -117,7 +120,10 @@ class Runbooks:
         newest = max(self.reports.glob("*.json"), key=lambda path: path.stat().st_mtime_ns, default=None)
         text = newest.read_text(encoding="utf-8") if newest else "{}"
         assert not any(one in text for one in self.secrets), text
-        return Ran(process.returncode, output, json.loads(text))
+        report = json.loads(text)
+        if report.get("verb") == "assess":
+            assert not CONFIRMED.search(text), text
+        return Ran(process.returncode, output, report)
 
     def run(self, verb: str, *words: str, **own: Any) -> Ran:
         """Run a playbook to its end."""
@@ -125,6 +131,15 @@ class Runbooks:
 
     def paste(self, command: str) -> Ran:
         """Run a command in a shell, exactly as a report prints it."""
-        assert command.startswith("ansible-playbook "), command
-        program = f"PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH"
-        return self.finish(self._start(["bash", "-c", f"{program}; {command}"]))
+        assert command.startswith(("ansible-playbook ", "ansible ")), command
+        programs = shlex.quote(f"{self.home / 'bin'}:{Path(sys.executable).parent}")
+        return self.finish(self._start(["bash", "-c", f"PATH={programs}:$PATH; {command}"]))
+
+    def follow(self, command: str) -> Ran:
+        """Paste a command. While that only plans, paste the command that the plan prints."""
+        for _plan in range(4):
+            ran = self.paste(command)
+            if ran.code or command.startswith("ansible ") or ran.report["outcome"] != "planned":
+                return ran
+            command = next(one for one in ran.report["next"] if not one.startswith("#"))
+        raise AssertionError(f"the plans lead to no action:\n{ran.output}")

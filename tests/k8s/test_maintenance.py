@@ -31,6 +31,9 @@ def test_replace_disks(install):
     details = [one["detail"] for one in printed_rows(seen.output, "Findings")]
     assert any(re.search(rf"{held} .*{pods.namespace} .*Terminating.*replace_disks", one) for one in details)
     assert "natsops.jetstream.replace_disks" in seen.report["next"][0]
+    resumed = runbooks.follow(seen.report["next"][0])
+    assert (resumed.code, pods.held()) == (0, []), resumed.output
+    assert "pod_held_back" not in runbooks.run("assess").output
     done = runbooks.paste(planned.report["next"][0])
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
     assert (pods.held(), pods.spec()) == ([], spec)

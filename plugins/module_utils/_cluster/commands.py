@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Commands that a person can paste: what to run next."""
+"""Commands that a person can paste: what to run next.
+
+Advice never confirms a destructive step. A runbook first prints its plan, and the `nats` CLI asks.
+"""
 
 from __future__ import annotations
 
@@ -64,16 +67,23 @@ def finish(account: str, stream: str) -> str:
     return run("restore", {"restore_account": account, "restore_streams": [stream], "restore_on_conflict": "skip"})
 
 
+def rebuild_replicas(stream: str, replicas: int) -> str:
+    """The commands that discard all replicas of a stream but the leader's, and copy that one."""
+    edit = f"nats stream edit {shlex.quote(stream)} --replicas"
+    return f"{edit} 1 && {edit} {replicas}"
+
+
 def in_set(path: str) -> bool:
     """Whether the backup of a stream is in a set of a repository."""
     return bool(_SET.fullmatch(os.path.basename(os.path.dirname(path))))
 
 
-def restore_from(backups: t.Mapping[str, str]) -> list[str]:
+def restore_from(backups: t.Mapping[str, str], into: str = "") -> list[str]:
     """The commands that bring streams back: one for each set, or directory of backups, and value of on_conflict.
 
     `backups`: that value by the path of each backup. It is empty for a missing stream, which either command restores.
     If a stream has several, the newest comes first: each merge then puts its messages in front of the stream.
+    `into`: the account of the streams, for backups outside of a set. Their directory can have any name.
     """
     merging = {os.path.dirname(path) for path, how in backups.items() if how == "merge"}
     sets: dict[tuple[str, str], list[str]] = {}
@@ -83,19 +93,15 @@ def restore_from(backups: t.Mapping[str, str]) -> list[str]:
     commands = []
     names = {(os.path.dirname(os.path.dirname(path)), os.path.basename(path)) for path in backups}
     for (place, how), streams in sorted(sets.items(), reverse=len(names) < len(backups)):
-        directory, name = os.path.split(place)
+        directory, name = os.path.split(place) if _SET.fullmatch(os.path.basename(place)) else (place, "")
         repository, account = os.path.dirname(directory), account_of(os.path.basename(directory))
-        if not _SET.fullmatch(name):
-            options = {"path": place, "streams": sorted(streams), "on_conflict": how}
-            commands.append(module("jetstream_account_restore", options))
-            continue
         variables = {
             "restore_repository": repository,
             "restore_account": account,
+            "restore_into": "" if name or into == account else into,
             "restore_set": name,
             "restore_streams": sorted(streams),
             "restore_on_conflict": how,
-            "restore_replace_confirm": [f"{account} > {stream}" for stream in sorted(streams)],
         }
         commands.append(run("restore", variables))
     return commands

@@ -21,6 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, finish, run
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import NO_OBJECT
 
@@ -34,7 +35,7 @@ from .shared.results import Backups, Finding, Overview, Picture, Server, Stream
 from .shared.runbook import Runbook
 from .shared.sites import SiteVariables
 from .shared.statefulset import StatefulSet
-from .shared.strays import STRAYS
+from .shared.strays import DIVERGED
 from .shared.variables import ClusterVariables
 from .site_status import Lag
 
@@ -60,7 +61,6 @@ _QUORUM_LOST = "meta_quorum_lost"
 #: What to run for a finding.
 _NEXT = {
     **dict.fromkeys(("backup_missing", "backup_old", "backup_carried", "backup_damaged", "no_backups"), "backup"),
-    "sets_stopped": "backup",
     "sets_unverified": "verify",
 }
 
@@ -93,7 +93,9 @@ class Facts(ClusterFacts, total=False):
     max_age: float
     overview: Overview
     simulations: list[SimulatedLoss]
+    #: All accepted losses, and those that this run accepts.
     given_up: list[str]
+    accepts: list[str]
     #: What could not be read.
     unchecked: list[Finding]
     saved_in: str
@@ -139,7 +141,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         why = f"Cannot inspect the older backup sets: {sentence_of(facts['overview'])}"
         facts["unchecked"].append(verdict.not_checked("the older backup sets", why))
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "in_store": bool(store_options(own))})
-    facts.update({"pictured": options["last_picture"], "given_up": options["given_up"]})
+    facts.update({"pictured": options["last_picture"], "given_up": options["given_up"], "accepts": own["given_up"]})
     if own.get("kubernetes"):
         try:
             facts["kubernetes"] = StatefulSet(ask, own).look()
@@ -245,17 +247,38 @@ def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
             found.append(_finding("backup_old", "warning", [label], detail, "Run a backup."))
     for problem in ran(facts.get("overview")).get("problems") or ():
         if problem["id"] in TRENDS:
-            found.append(_finding(problem["id"], "warning", [problem["account"]], problem["text"], ""))
-    ids = cluster.get("account_ids") or {}
+            remedy = "Verify the backups." if problem["id"] == "sets_unverified" else ""
+            found.append(_finding(problem["id"], "warning", [problem["account"]], problem["text"], remedy))
+    return [*found, *_unprotected(cluster, backups, stored)]
+
+
+def _unprotected(picture: Picture, backups: Backups, stored: t.Collection[tuple[str, str]]) -> t.Iterator[Finding]:
+    """The findings about streams that have no backup."""
+    ids = picture.get("account_ids") or {}
     known = {account for account, _name in stored} | {account_named(one, ids) for one in backups.get("sets") or ()}
     bare: dict[str, list[str]] = {}
-    for account, name in ((str(one["account"]), str(one["stream"])) for one in cluster.get("streams") or ()):
+    unsupported: list[str] = []
+    for one in picture.get("streams") or ():
+        account, name = str(one["account"]), str(one["stream"])
         if (account, name) not in stored and not is_transient(name):
-            bare.setdefault(account, []).append(f"{account} > {name}")
+            labels = bare.setdefault(account, []) if _has_snapshots(picture, one) else unsupported
+            labels.append(f"{account} > {name}")
     for account, labels in sorted(bare.items()):
         where = "missing from the newest backup set" if account in known else "the account has no backups"
-        found.append(_finding("backup_missing", "critical", labels, f"Not backed up: {where}.", "Run a backup."))
-    return found
+        remedy = "Run a backup. It needs the account in jetstream_accounts, and must not exclude the stream."
+        yield _finding("backup_missing", "critical", labels, f"Not backed up: {where}.", remedy)
+    if unsupported:
+        detail = "Not backed up: before 2.15, nats-server cannot snapshot memory streams."
+        remedy = "If you need the messages, mirror them to a stream with file storage, or upgrade to 2.15."
+        yield _finding("backup_unsupported", "warning", unsupported, detail, remedy)
+
+
+def _has_snapshots(picture: Picture, stream: Stream) -> bool:
+    if stream.get("storage") != "memory":
+        return True
+    versions = {one["name"]: one["version"] for one in picture.get("servers") or () if one["alive"]}
+    relevant = [version for name, version in versions.items() if name == stream.get("leader")] or versions.values()
+    return all(Line.of(version).memory_snapshots for version in relevant)
 
 
 def _loss_findings(facts: Facts) -> list[Finding]:
@@ -315,7 +338,7 @@ def why_not_kept(facts: Facts) -> str:
         return "only part of the cluster was visible"
     if any(one["id"] in comparison.LOSSES for one in picture.get("findings") or ()):
         return "streams have lost messages"
-    if any(one["id"] in STRAYS for one in picture.get("findings") or ()):
+    if any(one["id"] in DIVERGED for one in picture.get("findings") or ()):
         return "servers have diverged or orphaned replicas"
     if cluster.left_out(picture):
         return "the meta group was formed without a surviving server"
@@ -337,25 +360,37 @@ def _hides_streams(server: Server) -> bool:
     return not server.get("listed", True) if server["jetstream"] else bool(server.get("member"))
 
 
+def _accepted_losses(facts: Facts) -> list[str]:
+    """The accepted losses to save. Backups still have their messages."""
+    if not facts["decision"]["why_not_kept"]:
+        return given_up.to_keep(facts["given_up"], facts["cluster"])
+    if not facts["accepts"]:
+        return []
+    # Another loss can still block the cluster state. Streams may be out of sight then, so no earlier entry is dropped.
+    earlier = set(facts["given_up"]) - set(facts["accepts"])
+    return sorted({*earlier, *given_up.to_keep(facts["accepts"], facts["cluster"])})
+
+
 def files_to_keep(facts: Facts) -> dict[str, str]:
-    """The picture, and the losses that were accepted until it was taken: backups still have their messages."""
-    if facts.get("decision", {}).get("why_not_kept", True):
+    """The accepted losses, and the picture if it may replace the one before."""
+    if "why_not_kept" not in facts.get("decision", {}):
         return {}
-    cluster = facts["cluster"]
-    accepted = given_up.to_keep(facts["given_up"], cluster)
+    accepted = _accepted_losses(facts)
     note = json.dumps(stamped({"given_up": accepted}), indent=4)
-    beside = {f"{facts['reports']}/{given_up.FILE}": note} if accepted else {}
-    # A repository that is not mounted looks like one without backups. So this picture proves nothing about them.
-    alone = {} if ran(facts.get("backups")).get("backups") else {"without_backups": True}
-    return {**beside, facts["picture"]: json.dumps({**cluster, **alone})}
+    files = {f"{facts['reports']}/{given_up.FILE}": note} if accepted else {}
+    if not facts["decision"]["why_not_kept"]:
+        # A repository that is not mounted looks like one without backups. So this picture proves nothing about them.
+        alone = {} if ran(facts.get("backups")).get("backups") else {"without_backups": True}
+        files[facts["picture"]] = json.dumps({**facts["cluster"], **alone})
+    return files
 
 
 def records_to_keep(facts: Facts) -> Json:
     """The same for a repository in an object store. One without backups gets nothing: its address may be wrong."""
     if not facts.get("in_store") or facts.get("empty") or not (files := files_to_keep(facts)):
         return {}
-    accepted = given_up.to_keep(facts["given_up"], facts["cluster"])
-    return {"state": files[facts["picture"]], "given_up": accepted, "replaces": facts["given_up"]}
+    state = files.get(facts["picture"], "")
+    return {"state": state, "given_up": _accepted_losses(facts), "replaces": facts["given_up"]}
 
 
 def _only_on_dead(facts: Facts, cluster: Picture) -> list[str]:
@@ -469,7 +504,7 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
             commands.append(
                 f"# Start a server that matches the placement of {one['objects'][0]}, then: {PLAYBOOK}assess"
             )
-        elif known and one["severity"] != "info":
+        elif known and one["remedy"]:
             commands += [*(_before_backup(picture) if known == "backup" else ()), PLAYBOOK + known]
     return list(dict.fromkeys([*commands, *site_status.next_for(found)]))
 

@@ -81,6 +81,7 @@ _SHARED = ("repository", "accounts", "system", "reports", "identity_file", "iden
 _OF_SITES = ("site", "origin")
 _WITH_PATH = ("assess", "backup", "drill", "restore", "verify")
 _WITH_PAST = ("cluster_loss", "drill", "restore", "verify")
+_CONSENT = re.compile("_confirm|(?:^|_)accept_(?!warnings)")
 _NOTE = f"# Replace {HIDDEN} with your own values."
 
 
@@ -202,12 +203,23 @@ def _completed(match: re.Match[str], call: Call) -> str:
 
 
 def _command(verb: str, given: Json, call: Call) -> str:
+    if verb != call.verb:
+        given = _without_consent(given)
     if call.controller:
         return launch(verb, given)
     names = {name: _name_for(verb, name, call) for name in call.variables}
     kept = {new: without_logins(name, call.variables[name]) for name, new in names.items() if new}
     playbook = [call.playbook, *call.selection] if verb == call.verb else [f"natsops.jetstream.{verb}"]
     return shlex.join(["ansible-playbook", *playbook, *call.words, *words_for({**kept, **given})])
+
+
+def _without_consent(variables: Json) -> Json:
+    """The variables without those that allow a loss. Only the runbook that has shown what is at stake prints them."""
+    return {
+        name: _without_consent(value) if isinstance(value, dict) else value
+        for name, value in variables.items()
+        if not _CONSENT.search(name)
+    }
 
 
 def _variables(text: str) -> Json:

@@ -34,6 +34,7 @@ from .shared.modules import (
 from .shared.repository import store_options
 from .shared.results import Evacuation, Picture, StepDown
 from .shared.runbook import Runbook
+from .shared.strays import DIVERGED
 from .shared.variables import ClusterVariables
 
 if t.TYPE_CHECKING:
@@ -133,6 +134,21 @@ def keeps_copies(picture: Picture, preview: Evacuation) -> bool:
     return bool(reasons & wanted) and reasons <= {*_NO_ROOM, "accounts_needed"}
 
 
+def _check_replicas_agree(picture: Picture, servers: t.Container[str]) -> None:
+    """A move copies from the leader, and deletes what only the old replica has. Raises InputError."""
+    diverged = [one for one in picture["findings"] if one["id"] in DIVERGED]
+    if not diverged:
+        return
+    hosted = {name for name, group in cluster.groups(picture) for one in group["replicas"] if one["name"] in servers}
+    hosted |= {one["name"] for one in picture.get("stray_copies") or () if one["server"] in servers}
+    for one in diverged:
+        if one["objects"][0] in hosted:
+            raise InputError(
+                f"Nothing was changed: the evacuation could delete the only complete replica of {one['objects'][0]}. "
+                f"{one['detail']} Fix that first. For details: {commands.run('assess', {})}"
+            )
+
+
 def decide(facts: Facts) -> Decision:
     """The plan. Raises InputError for everything that is refused.
 
@@ -147,6 +163,7 @@ def decide(facts: Facts) -> Decision:
     confirmed = cluster.check_confirmation("evacuate_confirm", server if same else ",".join(confirm), server)
     for name in servers:
         _check_runs(picture, name)
+    _check_replicas_agree(picture, servers)
     decision: Decision = {
         "action": "none",
         "server": server,

@@ -5,15 +5,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
-import shlex
 from typing import Any
 
 import pytest
 
+from integration import rounds
+from integration.advice import commands, in_terminal
 from integration.cluster import kit
 from servers import Cluster, Server, wait_for
 from servers.binaries import nats_server
+from servers.gate import Wires
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -139,7 +142,8 @@ def test_a_stopped_stream_is_cured_by_removals(make_cluster: Any, apps: list[kit
 
 
 @pytest.mark.slow
-def test_an_older_server_leads_a_stream(make_cluster: Any, apps: list[kit.App], nats_cli: Any) -> None:
+@pytest.mark.parametrize("finding", ["missing_replicas", "moving"])
+def test_an_older_server_leads_a_stream(finding: str, make_cluster: Any, apps: list[kit.App], tmp_path: Any) -> None:
     """In the middle of an upgrade to 2.15, streams that 2.14 leads get no new replica until a newer server leads."""
     cluster: Cluster = make_cluster(size=4, start=False, version="2.14.10")
     for node in cluster.nodes[:2]:
@@ -172,11 +176,9 @@ def test_an_older_server_leads_a_stream(make_cluster: Any, apps: list[kit.App], 
     told = remedies(cluster)
     (newer,) = set(kit.server_of(cluster, name)) - {"n3"}
     assert re.search(rf"{newer}.*nats stream cluster step-down", told[f"stream_missing_replicas APP > {name}"])
-    for key, text in told.items():
-        if key.startswith(("stream_missing_replicas", "consumer_missing_replicas")):
-            command = re.search(r": nats ((?:stream|consumer) cluster step-down .*?)\. .*upgrade n3", text)
-            assert command, text
-            nats_cli.run(cluster, *shlex.split(command[1]))
+    for key in (f"stream_{finding} APP > {name}", f"consumer_{finding} APP > {name} > c"):
+        assert "upgrade n3" in told[key]
+        in_terminal(cluster, *commands(told[key]), tmp_path)
     ended(cluster, "stream_missing_replicas", "consumer_missing_replicas", "stream_moving", "consumer_moving")
     assert kit.server_of(cluster, name) == ["n1", "n2", "n3"]
     assert app.lost(name) == []
@@ -208,3 +210,22 @@ def test_a_survivor_that_starts_alone(make_cluster: Any, apps: list[kit.App]) ->
     assert removed["changed"] is True, removed
     app.fill("A", 5)
     assert app.lost("A") == []
+
+
+@pytest.mark.slow
+def test_a_mirror_that_does_not_reach_its_origin(make_cluster: Any, apps: list[kit.App], tmp_path: Any) -> None:
+    cluster = make_cluster(
+        start=False, domain="hub", tags={"n1": ["only:n1"], "n2": ["only:rest"], "n3": ["only:rest"]}
+    )
+    with contextlib.closing(Wires(cluster)) as wires:
+        app = kit.client(apps, cluster.start())
+        app.stream("A", 1, on="n1")
+        app.fill("A", 5)
+        wires.drop(r"CONSUMER\.CREATE\.A")
+        app.stream("M", 2, on="rest", subjects=[], mirror={"name": "A", "external": {"api": "$JS.hub.API"}})
+        cluster.settle()
+        remedy = remedies(cluster)["stream_origin_unreachable APP > M"]
+        wires.heal()
+        in_terminal(cluster, *commands(remedy), tmp_path)
+        ended(cluster, "stream_origin_unreachable")
+        rounds.wait_messages(cluster, "M", 5)

@@ -13,6 +13,7 @@ import json
 import os
 import re
 import signal
+import subprocess
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -20,6 +21,7 @@ import nats.errors
 import nats.js.errors
 import pytest
 
+from integration.advice import commands
 from integration.cluster import kit
 from integration.faults import free, small_disk
 from integration.runbook import Runbooks
@@ -58,6 +60,11 @@ def do_as_told(node: Any) -> None:
     (node.store / "ballast").unlink()
     node.stop()
     node.start(wait=False)
+
+
+def disk_usage(remedy: str) -> str:
+    """The output of the command in a remedy."""
+    return subprocess.check_output(["sh", "-c", *commands(remedy)], text=True)
 
 
 def refused(app: kit.App, stream: str) -> bool:
@@ -107,7 +114,7 @@ def test_a_disk_that_is_full(on_small_disks: MakeOnDisks, apps: list[kit.App]) -
     kit.refused_by_each(cluster, "peer_evacuate", "insufficient_resources", peer="n1")
     (found,) = finding(cluster, "writes_refused")
     assert found["objects"] == ["n1"]
-    assert f"df -h {full.store}/jetstream" in found["remedy"]
+    assert f"100% {full.store}" in disk_usage(found["remedy"])
 
     do_as_told(full)
     cluster.wait_ready(60, members=4)
@@ -172,9 +179,11 @@ def test_a_full_disk_that_nobody_knows_of(on_small_disks: MakeOnDisks, apps: lis
     assert "APP > ONE, APP > TWO" in again.output, again.output
     (found,) = finding(cluster, "jetstream_disabled")
     assert re.search(r"n1.*df -h", found["remedy"])
+    assert str(full.store) in disk_usage(found["remedy"])
 
     do_as_told(full)
     cluster.wait_ready(60, members=4)
+    assert finding(cluster, "jetstream_disabled") == []
     assert (app.lost("ONE"), app.lost("TWO")) == ([], [])
     done = runbooks.run("evacuate", evacuate_server="n1", evacuate_confirm="n1")
     assert done.code == 0, done.output

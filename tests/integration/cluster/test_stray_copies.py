@@ -6,10 +6,8 @@
 from __future__ import annotations
 
 import json
-import shlex
 import shutil
 import subprocess
-import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -17,10 +15,11 @@ from typing import Any
 import nats.errors
 import pytest
 
+from integration import rounds
+from integration.advice import Operator, commands
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import ServerError, oracle, wait_for
-from servers.ansible import playbook_environment
 from servers.supervised import Supervised
 
 OLDER, NEWER = ("n2", "n3"), "n1"
@@ -80,32 +79,17 @@ def fill(cluster: Supervised, app: kit.App, stream: str, count: int) -> None:
     kit.until_on_disk(cluster, stream, total)
 
 
-def paste(books: Runbooks, cluster: Supervised, commands: list[str]) -> None:
+def paste(books: Runbooks, cluster: Supervised, lines: list[str]) -> None:
     """Run the steps that save and restore, as they are printed."""
-    steps = [one for one in commands if "jetstream_salvage" in one or "restore_repository" in one]
+    steps = [one for one in lines if "jetstream_salvage" in one or "restore_repository" in one]
     steps = [one for one in steps if not one.startswith("#")]
-    assert steps, commands
+    assert steps, lines
     programs = books.home / "bin"
     if not programs.exists():
         programs.mkdir()
         (programs / "nats-server").symlink_to(cluster.node(NEWER).program)
     for step in steps:
-        if step.startswith("ansible-playbook "):
-            ran = books.paste(step)
-            assert ran.code == 0, ran.output
-            continue
-        line = f"PATH={shlex.quote(f'{programs}:{Path(sys.executable).parent}')}:$PATH; {step}"
-        done = subprocess.run(
-            ["bash", "-c", line],
-            cwd=books.home,
-            env=playbook_environment(books.home),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=300,
-            check=False,
-        )
-        assert done.returncode == 0, done.stdout + done.stderr
+        Operator(books).run(step)
 
 
 def found(report: dict[str, Any], word: str) -> list[str]:
@@ -190,6 +174,7 @@ def test_an_empty_leader(cluster: Supervised, app: kit.App, books: Runbooks) -> 
     paste(books, cluster, told["next"])
     assert app.lost("ORDERS") == []
     until_copies(cluster, "ORDERS", 30, 30, 30)
+    assert strays(cluster) == {}
 
 
 @pytest.mark.lines
@@ -221,7 +206,7 @@ def test_a_stream_that_the_cluster_does_not_know(cluster: Supervised, app: kit.A
 @pytest.mark.slow
 @pytest.mark.lines
 @pytest.mark.timeout(900)  # a dozen playbooks
-def test_all_kinds_with_an_earlier_backup(cluster: Supervised, app: kit.App, books: Runbooks, nats_cli: Any) -> None:
+def test_all_kinds_with_an_earlier_backup(cluster: Supervised, app: kit.App, books: Runbooks) -> None:
     """Longer copies, a work queue, new messages on an empty leader, and a meta log that is far ahead."""
     create(cluster, app, "LONG", "USED", "BUSY", "FINE")
     create(cluster, app, "WORK", retention="workqueue")
@@ -274,9 +259,10 @@ def test_all_kinds_with_an_earlier_backup(cluster: Supervised, app: kit.App, boo
     assert saved(kept.parent, kept.name) == 3
 
     (keeping,) = (one for one in told["next"] if "nats stream edit" in one)
-    for command, counts in zip(keeping[keeping.index("nats stream edit") :].split(" && "), ([50], [50] * 3)):
-        assert nats_cli.run(cluster, *shlex.split(command)[1:]).returncode == 0
-        wait_for(lambda counts=counts: list(copies(cluster, "BUSY").values()) == counts, 60, command)
+    live = oracle.dump(cluster, "BUSY")
+    Operator(books).run(*commands(keeping))
+    until_copies(cluster, "BUSY", 50, 50, 50)
+    assert oracle.dump(cluster, "BUSY") == live
     assert strays(cluster) == {}
 
 
@@ -398,6 +384,7 @@ def test_an_orphaned_stream_with_one_replica_is_salvaged_with_the_others(cluster
     assert found(told, "stream_left_over") == ["APP > ORPHAN", "APP > SINGLE"], told["details"]["findings"]
     paste(books, cluster, told["next"])
     assert app.lost("ORPHAN") == app.lost("SINGLE") == []
+    assert strays(cluster) == {}
 
 
 @pytest.mark.slow
@@ -420,3 +407,38 @@ def test_publishers_and_a_follower_that_catches_up(cluster: Supervised, app: kit
             assert strays(cluster) == {}
     finally:
         app.stop_publishing()
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("choice", ["To keep", "To replace"])
+@pytest.mark.parametrize("code", ["stream_copy_ahead", "stream_left_over"])
+def test_both_choices_for_a_stream_that_went_on(cluster, app, books, code, choice):
+    def orphan():
+        create(cluster, app, "BUSY")
+        fill(cluster, app, "BUSY", 10)
+        keep_orphans(cluster, app, "BUSY")
+
+    if code == "stream_left_over":
+        age_disks(cluster, orphan)
+        app.stream("BUSY", 3)
+    else:
+        create(cluster, app, "BUSY")
+        age_disks(cluster, lambda: fill(cluster, app, "BUSY", 10), "BUSY")
+    rounds.publish(cluster, "BUSY.x", *(b"%d" % number for number in range(1000, 1050)))
+    live, operator = oracle.dump(cluster, "BUSY"), Operator(books)
+    (finding,) = operator.findings(code)
+    assert "50 messages" in finding["remedy"]
+    for verb, key in {"evacuate": "server", "replace_disks": "servers", "scale_down": "servers"}.items():
+        refused = books.run(verb, jetstream_commands=cluster.commands(), **{f"{verb}_{key}": NEWER})
+        assert (refused.report["outcome"], refused.names("APP > BUSY")) == ("refused", True), refused.output
+
+    paste(books, cluster, operator.next)
+    operator.run(*commands(next(one for one in operator.next if choice in one)))
+    cluster.settle("BUSY")
+    assert operator.findings("stream_copy_ahead", "stream_left_over", "stream_copies_differ") == []
+    if choice == "To keep":
+        assert oracle.dump(cluster, "BUSY") == live
+    else:
+        (kept,) = (books.home.parent / "safety").glob("*/BUSY/replaced-*[!n]")
+        assert (app.lost("BUSY"), saved(kept.parent, kept.name)) == ([], 50)

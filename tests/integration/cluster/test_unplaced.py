@@ -5,17 +5,16 @@
 
 from __future__ import annotations
 
-import contextlib
 import re
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from integration.advice import Operator, commands
 from integration.cluster import kit
 from integration.runbook import Runbooks
-from integration.runbooks.test_losses import follow, lost
-from servers import wait_for
+from integration.runbooks.test_losses import lost
 
 
 def missing(info: dict[str, Any]) -> dict[str, dict[str, Any]]:
@@ -59,16 +58,18 @@ def test_the_last_server_of_a_stream_is_removed(make_cluster: Any, apps: list[ki
     assert {(one["stream"], one["messages"]) for one in idle.report["lost"]} == {("ONE", 5), ("UNUSED", 5)}
     assert re.search(r"Start a (matching server|server.*placement)", idle.report["sentence"])
 
-    # One is not needed. The other gets a server, and comes back there without its messages.
-    assert "nats stream rm --force UNUSED" in missing(seen)["APP > UNUSED"]["remedy"]
-    with contextlib.suppress(TimeoutError):
-        app.api("STREAM.DELETE.UNUSED")
-    wait_for(lambda: app.api("STREAM.NAMES")["streams"] == ["ONE"], 20, "UNUSED to be deleted")
+    # Both get a server, and come back there without their messages. One is not needed.
     cluster.setup.options.tags["n5"] = ["only:n4"]
     cluster.add_node("n5")
-    wait_for(lambda: kit.server_of(cluster, "ONE") == ["n5"], 60, "ONE to come back")
+    for name in ("ONE", "UNUSED"):
+        kit.until_placed(cluster, name, 1)
+    operator, told = Operator(runbooks), missing(said.report["details"])
+    operator.run(commands(told["APP > UNUSED"]["remedy"])[-1])
+    assert app.api("STREAM.NAMES")["streams"] == ["ONE"]
     emptied = runbooks.run("assess", assess_given_up=["APP > UNUSED"])
     assert lost(emptied) == {"APP > ONE": "stream_behind"}, emptied.output
-    assert follow(runbooks, emptied, "restore").code == 0
+    operator.run(commands(told["APP > ONE"]["remedy"])[0])
     assert app.lost("ONE") == []
-    assert missing(kit.run("cluster_info", cluster, **accounts)) == {}
+    (again,) = (one for one in said.report["next"] if "placement of APP > ONE" in one)
+    after = operator.run(*commands(again))
+    assert missing(after.report["details"]) == lost(after) == {}

@@ -11,6 +11,7 @@ import re
 import pytest
 
 from integration import rounds
+from integration.advice import Operator, commands
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import oracle, wait_for
@@ -50,7 +51,7 @@ def test_a_stall_is_reported_until_a_new_leader_resumes(make_cluster, apps, tmp_
                 re.match(rf"# APP > {name}:.*nats stream cluster step-down {name}", one)
                 for one in failed.report["next"]
             )
-            oracle.ask(cluster, f"STREAM.LEADER.STEPDOWN.{name}")
+            Operator(runbooks).run(*commands(stalled[f"APP > {name}"]["remedy"]))
             rounds.wait_messages(cluster, name, 5)
         healed = runbooks.run("quorum_loss")
         assert (healed.code, healed.report["outcome"]) == (0, "nothing_to_do"), healed.output

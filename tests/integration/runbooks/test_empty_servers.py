@@ -9,6 +9,7 @@ import re
 
 import pytest
 
+from integration.advice import Operator, commands
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import wait_for
@@ -64,16 +65,19 @@ def test_a_cluster_without_its_survivor_is_never_green(make_supervised, apps, tm
 
 
 @pytest.mark.slow
-def test_the_advice_brings_the_survivor_back(make_supervised, apps):
+def test_the_advice_brings_the_survivor_back(make_supervised, apps, tmp_path):
     cluster = make_supervised(all_routes=False)
     app = lose_two(cluster, apps)
     wait_for(lambda: not meta_log(cluster.node("n1"))["wal"]["messages"], 120, "a snapshot")
     split(cluster)
+    operator = Operator(Runbooks(cluster, tmp_path))
+    assert operator.findings("survivor_left_out")
     cluster.all_routes = True
     cluster.lose_disks(*DEAD)
     cluster.wait_ready(120)
     assert app.lost("A") == []
     assert kit.run("cluster_info", cluster)["status"] == "ok"
+    assert "survivor_left_out" not in kit.findings(operator.run(*commands(*operator.next)).report["details"])
 
 
 @pytest.mark.parametrize("all_routes", [False, pytest.param(True, marks=pytest.mark.slow)])

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from integration.advice import Operator
 from integration.cluster import kit
 from integration.runbook import Ran, Runbooks
 from servers import wait_for
@@ -89,6 +90,25 @@ def test_next_leads_to_the_removal(make_supervised: Any, apps: list[kit.App], tm
     assert [(one["stream"], one["messages"]) for one in done.report["lost"]] == [("ONE", 7)]
     assert kit.members(cluster) == ["n1", "n3"]
     assert app.lost("ONE") == list(range(20, 27))
+    assert Operator(runbooks).findings("member_dead", "stream_only_on_dead_server", "stream_behind") == []
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_next_restores_the_quorum(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
+    cluster = make_cluster(version="2.15.3", tags=kit.tags(3))
+    app, operator = stocked(cluster, apps, single=True), Operator(Runbooks(cluster, tmp_path))
+    assert operator.books.run("backup").code == 0
+    app.fill("ONE", 7)
+    assert operator.findings("meta_quorum_lost") == []
+    for name in ("n2", "n3"):
+        cluster.node(name).kill()
+    (finding,) = operator.findings("meta_quorum_lost")
+    assert finding["remedy"].endswith(*operator.next)
+    done = operator.run_next("quorum_loss")
+    assert [(one["stream"], one["messages"]) for one in done.report["lost"]] == [("ONE", 7)]
+    assert (app.lost("A"), app.lost("ONE")) == ([], list(range(20, 27)))
+    assert operator.findings("meta_quorum_lost", "member_dead", "stream_behind") == []
 
 
 @pytest.mark.slow

@@ -29,9 +29,9 @@ def lost(ran: Ran) -> dict[str, str]:
 
 
 def follow(runbooks: Runbooks, ran: Ran, verb: str) -> Ran:
-    """Run the command for this verb that a report says to run next, as it is printed."""
+    """Run the command for this verb that a report says to run next, as it is printed, and confirm its plan."""
     (command,) = [one for one in ran.report["next"] if f"natsops.jetstream.{verb} " in one]
-    return runbooks.paste(command)
+    return runbooks.follow(command)
 
 
 @pytest.mark.timeout(600)

@@ -43,7 +43,7 @@ def pasted(books, ran):
     """Run the restores under next."""
     commands = [one for one in ran.report["next"] if one.startswith("ansible-playbook natsops.jetstream.restore ")]
     assert commands, ran.output
-    return [ended(books.paste(one), "done") for one in commands]
+    return [ended(books.follow(one), "done") for one in commands]
 
 
 def test_a_merge_needs_no_confirmation(scene, books):

@@ -256,7 +256,7 @@ def test_backups_of_what_only_the_dead_server_held(make_cluster: Any, apps: list
     runbooks.paste(planned.report["next"][0])
     wait_for(lambda: app.api("STREAM.INFO.MIRROR").get("state", {}).get("messages", 0) >= 20, 60, "MIRROR to be back")
     assert app.api("STREAM.INFO.OLD")["state"]["messages"] == 0
-    assert runbooks.paste(command).code == 0
+    assert runbooks.follow(command).code == 0
     assert app.lost("OLD") == []
 
 

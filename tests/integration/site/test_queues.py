@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 
+from integration.advice import commands, in_terminal
 from integration.cluster.kit import warned
 from integration.expect import run_here
 from integration.runbook import Runbooks
@@ -276,7 +277,7 @@ def test_setup_and_status_say_that_the_origin_depends_on_its_mirror(sites: Sites
 
 @slow
 @pytest.mark.parametrize("retention", ["workqueue", "interest"])
-def test_the_remedy_frees_an_origin_whose_mirror_is_away(server_version: str, retention: str) -> None:
+def test_the_remedy_frees_an_origin_whose_mirror_is_away(server_version: str, retention: str, tmp_path: Path) -> None:
     with Sites(server_version) as sites:
         a = sites.origin
         queue(sites, "FULL", retention, max_msgs=5, discard="new")
@@ -286,11 +287,11 @@ def test_the_remedy_frees_an_origin_whose_mirror_is_away(server_version: str, re
         for finding in kit.run("info", sites)["findings"]:
             if finding["id"] == "mirror_holds_origin":
                 assert (finding["severity"], held(a, "FULL")) == ("warning", [1, 2, 3, 4, 5])
-                oracle.ask(a, f"CONSUMER.DELETE.FULL.{finding['remedy'].split('rm FULL ')[1].split()[0].rstrip('.')}")
-                if "nats stream purge FULL --seq" in finding["remedy"]:
+                for command in commands(finding["remedy"]):
                     assert held(a, "FULL") == [1, 2, 3, 4, 5]
-                    oracle.ask(a, "STREAM.PURGE.FULL", {"seq": 5})
+                    in_terminal(a, command.replace("SEQUENCE", "5"), tmp_path)
                 assert held(a, "FULL") == [5]
+                assert "mirror_holds_origin" not in kit.info(sites, "FULL")["findings"]
                 kit.publish(a, "full.x", 4)
         kit.resume(sites)
         wait_for(lambda: set(held(a, "FULL")) <= set(held(sites.standby, "FULL")), 60, "the mirror goes on")

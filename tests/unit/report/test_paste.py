@@ -81,10 +81,18 @@ def test_a_name_is_not_a_template() -> None:
     call = Call("backup", "natsops.jetstream.backup", (), {"backup_repository": own})
     (command,) = next_of(call, commands.run("backup", {"backup_given_up": [name]}))
     assert json.loads(shlex.split(command)[-1]) == {"backup_repository": own, "backup_given_up": [marked]}
-    (module,) = commands.restore_from({f"/plain/{name}": ""})
-    assert json.loads(shlex.split(module)[-1])["streams"] == [marked]
+    (restore,) = commands.restore_from({f"/plain/{name}": ""})
+    assert json.loads(shlex.split(restore)[-1])["restore_streams"] == [marked]
     (answer,) = next_of(Call("backup", "", controller=True), commands.run("backup", {"backup_given_up": [name]}))
     assert answer.endswith(f"Given up: {name}")
+
+
+@pytest.mark.parametrize("controller", [False, True])
+def test_a_runbook_confirms_only_its_own_plan(controller: bool) -> None:
+    given = {"restore_replace_confirm": ["APP > ONE"], "restore_options": {"replicas": 3, "accept_loss_of": ["TWO"]}}
+    for verb, expected in (("restore", {"ONE", "TWO", "replicas"}), ("assess", {"replicas"})):
+        (line,) = next_of(Call(verb, "site.yml", controller=controller), commands.run("restore", given))
+        assert set(re.findall("ONE|TWO|replicas", line)) == expected
 
 
 def test_secrets_are_not_printed() -> None:
@@ -180,8 +188,6 @@ def test_only_questions_of_the_survey_are_named() -> None:
         Call("assess", "", controller=True), again, *commands.restore_from({"/r/APP/20261122T020000Z/S": ""})
     )
     asked = set(re.findall(r"(?:with|;) ([A-Z][a-z ]+):", " ".join(lines)))
-    assert (
-        {"Stream name", "Replace confirm"} <= asked <= {one.item["question_name"] for one in surveys.survey("restore")}
-    )
+    assert {"Stream name", "On conflict"} <= asked <= {one.item["question_name"] for one in surveys.survey("restore")}
     assert lines[0].endswith('; the inventory variable restore_options: {"replicas": 1}')
     assert lines[1].endswith('; the inventory variable restore_repository: "/r"')

@@ -521,20 +521,19 @@ def without_server(streams: t.Collection[Key], losses: t.Iterable[Finding]) -> t
 
     Such a stream cannot be restored before it has a server again, although a loss may say so.
     """
-    labels = {f"{account} > {stream}": stream for account, stream in streams}
+    labels = {f"{account} > {stream}": (account, stream) for account, stream in streams}
     lost: dict[str, Finding] = {}
     for loss in losses:
         if loss.objects[0] in labels:
             lost[loss.objects[0]] = loss
         else:
             yield loss
-    for label, stream in labels.items():
+    for label, (account, stream) in labels.items():
         detail = "The account lists the stream, but no server has a replica, although all cluster members respond."
         remedy = "Start a server that matches the stream's placement: the stream is recreated there, empty."
         if label in lost:
             detail += f" {lost[label].detail}"
             if lost[label].backup:
-                remedy += f" Then restore it: {commands.restore_from({lost[label].backup: ''})[0]}."
-        remedy += f" If it is not needed, delete it: nats stream rm --force {shlex.quote(stream)}"
-        remedy += " (The deletion takes effect even though the command times out.)"
+                remedy += f" Then restore it: {commands.restore_from({lost[label].backup: ''}, account)[0]}."
+        remedy += f" If it is not needed, delete it then: nats stream rm {shlex.quote(stream)}."
         yield Finding("stream_missing", CRITICAL, (label,), detail, remedy)

@@ -10,6 +10,7 @@ A mirror never says that its origin is dead: its lag stays 0. So only an answer 
 from __future__ import annotations
 
 import dataclasses
+import shlex
 import typing as t
 
 from ..._base.text import count
@@ -39,8 +40,9 @@ _REMEDY: dict[State, str] = {
     "stalled": "Check the leafnode or gateway between the sites. If it works, delete the mirror, and run"
     " jetstream_site_mirror again.",
     "diverged": "Back up the mirror if you need its messages. Then delete it, and run jetstream_site_mirror again.",
-    "purged": "If the messages were deleted by mistake, back up the mirror. Otherwise, delete them from the mirror "
-    "with nats stream purge or nats stream rmm.",
+    "purged": "If the messages were deleted by mistake, back up the mirror. Otherwise, delete them on the standby "
+    "site: nats stream purge {mirror} --seq=SEQUENCE, with the origin's first sequence. For each later one: nats "
+    "stream rmm {mirror} SEQUENCE.",
     "split": "Run jetstream_site_rejoin immediately. It saves the messages that exist only on the other site, and "
     "resolves the split brain.",
     "missing": "Run jetstream_site_mirror. If the origin was deleted intentionally, delete its mirror.",
@@ -240,7 +242,7 @@ def finding_of(mirror: str, lag: Lag, *, promoted: bool) -> Finding | None:
     severity = _SEVERITY.get(lag.state)
     if severity is None:
         return None
-    remedy = _REJOIN if promoted and lag.state == "diverged" else _REMEDY[lag.state]
+    remedy = _REJOIN if promoted and lag.state == "diverged" else _REMEDY[lag.state].format(mirror=shlex.quote(mirror))
     detail = f"{lag.reason[:1].upper()}{lag.reason[1:]}."
     return Finding(f"mirror_{lag.state}", severity, (mirror,), detail, remedy)
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 import heapq
 import itertools
 import re
+import shlex
 import typing as t
 from array import array
 
@@ -109,7 +110,7 @@ def holds_origin(mirror: str, origin: Json, consumer: str, *, away: bool = False
 
     `consumer`: that of the mirror, empty if it does not exist yet. `away`: the mirror does not copy now.
     """
-    name = origin["name"]
+    name = shlex.quote(origin["name"])
     reached = [limit for limit in (*SIZES, PER_SUBJECT) if int(origin.get(limit) or 0) > 0]
     refuses = origin.get("discard") == "new" and (reached != [PER_SUBJECT] or origin.get("discard_new_per_subject"))
     effect = (
@@ -120,7 +121,7 @@ def holds_origin(mirror: str, origin: Json, consumer: str, *, away: bool = False
     detail = f"While the mirror is disconnected, the origin retains acknowledged messages{effect}."
     remedy = f"In a long outage, run at the origin: nats consumer rm {name} {consumer or 'JS_MIRROR_...'}."
     if origin.get("retention") == "workqueue":
-        remedy += f" Then run nats stream purge {name} --seq with the sequence of the oldest unacknowledged message."
+        remedy += f" Then run nats stream purge {name} --seq=SEQUENCE, with that of the oldest unacknowledged message."
     remedy += " The mirror resumes when it reconnects. To avoid this procedure, size the origin's limits for an outage."
     return Finding("mirror_holds_origin", WARNING if away else INFO, (mirror,), detail, remedy)
 
@@ -157,8 +158,8 @@ def some_jobs(jobs: Ranges) -> str:
 
 def _removal(mirror: str, jobs: Ranges, needed: Ranges) -> str:
     if needed and needed.first < jobs.last:
-        return f"delete them on the standby site, each with nats stream rmm {mirror} SEQUENCE"
-    return f"delete them on the standby site with nats stream purge {mirror} --seq={jobs.last + 1}"
+        return f"delete them on the standby site, each with nats stream rmm {shlex.quote(mirror)} SEQUENCE"
+    return f"delete them on the standby site with nats stream purge {shlex.quote(mirror)} --seq={jobs.last + 1}"
 
 
 def stranded(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
@@ -168,8 +169,8 @@ def stranded(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
         "changed. Such messages may never have been delivered. A promotion delivers them."
     )
     remedy = (
-        f"Read the messages with nats stream get {mirror}, and republish the unprocessed ones. Then "
-        f"{_removal(mirror, jobs, needed)}."
+        f"Read the messages with nats stream get {shlex.quote(mirror)} SEQUENCE, and republish the unprocessed "
+        f"ones. Then {_removal(mirror, jobs, needed)}."
     )
     return Finding("mirror_stranded", CRITICAL, (mirror,), detail, remedy)
 

@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import glob
-import shlex
 import time
 import typing as t
 
@@ -25,6 +24,8 @@ from .variables import BaseVariables
 _ORPHANED = "stream_left_over"
 #: The findings about such copies.
 STRAYS = ("stream_copy_ahead", _ORPHANED)
+#: With one of these findings, some messages exist only on a replica that clients may not see.
+DIVERGED = (*STRAYS, "stream_copies_differ")
 
 
 def place(own: BaseVariables) -> str:
@@ -77,8 +78,7 @@ def _of_server(
     found = [_restore(path, alike[key], elsewhere) for key in sorted(alike)]
     for one in strays:
         if one not in wanted:
-            edit = f"nats stream edit {shlex.quote(one['stream'])} --force --replicas"
-            keep = f"{edit} 1 && {edit} {one['num_replicas']}"
+            keep = commands.rebuild_replicas(one["stream"], one["num_replicas"])
             found += [
                 (
                     f"# {one['name']} has at least as many messages as the salvaged replica. To keep the live stream: "
@@ -98,6 +98,5 @@ def _restore(path: str, own: t.Sequence[StrayCopy], elsewhere: t.Sequence[str]) 
         "restore_on_conflict": "replace",
         # What jetstream_salvage saves has one replica.
         "restore_options": {"replicas": own[0]["num_replicas"], **accepted},
-        "restore_replace_confirm": sorted(one["name"] for one in own),
     }
     return commands.run("restore", variables)
