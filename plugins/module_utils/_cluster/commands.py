@@ -70,7 +70,8 @@ def finish(account: str, stream: str) -> str:
 def rebuild_replicas(stream: str, replicas: int) -> str:
     """The commands that discard all replicas of a stream but the leader's, and copy that one."""
     edit = f"nats stream edit {shlex.quote(stream)} --replicas"
-    return f"{edit} 1 && {edit} {replicas}"
+    # The server responds before the other replicas are gone, and an early scale-up would keep them.
+    return f"{edit} 1 && sleep 10 && {edit} {replicas}"
 
 
 def in_set(path: str) -> bool:

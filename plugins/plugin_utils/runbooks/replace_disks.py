@@ -38,10 +38,6 @@ _NOTE = "latest-replaced-disks.json"
 _VERBS = ("stop", "wipe", "start")
 
 
-class Variables(MaintenanceVariables, total=False):
-    keep_store: bool
-
-
 class Note(t.TypedDict, total=False):
     """`replaced`: by name, the id that each finished server had on its new disk. `stopped`: the server in work."""
 
@@ -78,7 +74,7 @@ class Facts(MaintenanceFacts, total=False):
 Runner = StepRunner[MaintenanceVariables, Decision]
 
 
-def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
+def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
     supervisor = maintenance.look(ask, own, facts, WIPE)
     facts["note_path"] = _note_path(own)

@@ -89,6 +89,8 @@ def decide(facts: Facts) -> RestoreDecision:
 def _sources(facts: Facts) -> list[Source]:
     accounts = list(facts["accounts"])
     chosen, into = (_listed(facts, str(facts.get(one) or "")) for one in ("account", "into"))
+    if facts.get("account") in facts.get("stored", ()) and chosen not in facts["stored"]:
+        chosen, into = facts["account"], into or chosen  # The directory is not named after its account.
     name = facts.get("stream_name") or ""
     restoring.check_options(facts.get("options") or {}, "restore_options")
     if facts.get("set") and facts.get("before"):

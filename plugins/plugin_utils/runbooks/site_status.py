@@ -37,7 +37,6 @@ _EXCHANGED = (
 _NEXT = {
     "mirror_silent": "site_failover",
     "mirror_split": "site_failback",
-    "mirror_missing": "site_setup",
     "mirror_limited": "site_setup",
     "stream_not_mirrored": "site_setup",
     "standby_missing": "site_failback",

@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import os
 import re
-import shlex
 import threading
 from pathlib import Path
 from typing import Any
@@ -16,6 +15,7 @@ from typing import Any
 import nats.errors
 import pytest
 
+from integration.advice import Operator, commands
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import Cluster, Server, oracle, wait_for
@@ -68,7 +68,7 @@ def readable(app: kit.App, stream: str) -> int:
 
 @pytest.mark.slow
 @pytest.mark.lines
-def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, nats_cli: Any, tmp_path: Path) -> None:
+def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, tmp_path: Path) -> None:
     cluster = make_cluster()
     books = Runbooks(cluster, tmp_path)
     app = kit.App(cluster)
@@ -113,17 +113,10 @@ def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, nats_cli: Any
     assert WORD in [one["id"] for one in told["details"]["findings"] if one["severity"] == "critical"], told["sentence"]
 
     # What the finding says, word for word.
-    commands = re.findall(r"nats (stream .*?)(?=\.(?: |$)| && )", found["remedy"])
-    assert len(commands) == 3, found["remedy"]
-    for command in commands:
-        ran = nats_cli.run(cluster, *shlex.split(command))
-        assert ran.returncode == 0, ran
-        cluster.settle("HOLE")
-        wait_for(
-            lambda: len(kit.server_of(cluster, "HOLE")) == app.api("STREAM.INFO.HOLE")["config"]["num_replicas"],
-            60,
-            "the surplus replicas to go",
-        )
+    step_down, backup, rebuild = commands(found["remedy"])
+    operator = Operator(books, {})
+    for command in (step_down, backup, rebuild):
+        operator.run(command)
     cluster.settle("HOLE")
     wait_for(lambda: counts(cluster, "HOLE") == dict.fromkeys(left, MESSAGES), 30, "three whole copies again")
     assert differing(cluster) == []

@@ -48,7 +48,7 @@ def test_the_setup_repairs_the_mirrors(sites, operator):
     promotion_kit.make(sites, "JOBS", retention="workqueue", max_msgs_per_subject=5)
     for subject in ("new.x", "jobs.x"):
         kit.publish(sites.origin, subject, 5)
-    ids = {"mirror_missing", "mirror_limited", "stream_not_mirrored"}
+    ids = {"mirror_limited", "stream_not_mirrored"}
     assert {one["id"] for one in operator.findings(*ids)} == ids
     operator.run_next("site_setup")
     assert operator.findings(*ids) == []
@@ -57,12 +57,15 @@ def test_the_setup_repairs_the_mirrors(sites, operator):
         assert held(sites.origin, name) == [1, 2, 3, 4, 5]
 
 
-def test_the_setup_is_not_advised_for_a_deleted_origin(sites, operator):
+def test_the_mirror_of_a_deleted_origin(sites, operator, tmp_path):
     mirrored(sites, "S")
     oracle.ask(sites.origin, "STREAM.DELETE.S")
-    assert operator.findings("mirror_missing")
-    operator.run_next("site_setup")
-    assert not operator.findings("mirror_missing")
+    (finding,) = operator.findings("mirror_missing")
+    assert "site_setup" not in str(operator.next)
+    in_terminal(sites.standby, *commands(finding["remedy"]), tmp_path, answer="n")
+    assert held(sites.standby, "S") == [1, 2, 3, 4, 5]
+    operator.run(*commands(finding["remedy"]))
+    assert operator.findings("mirror_missing") == []
 
 
 @pytest.mark.parametrize("finding", ["standby_missing", "mirror_split"])

@@ -24,7 +24,7 @@ mirror_holds_origin:
 mirror_limited:
   site_setup: findings/test_advice_for_sites.py::test_the_setup_repairs_the_mirrors
 mirror_missing:
-  site_setup: findings/test_advice_for_sites.py::test_the_setup_repairs_the_mirrors
+  nats stream rm: findings/test_advice_for_sites.py::test_the_mirror_of_a_deleted_origin
 mirror_purged:
   nats stream purge: findings/test_advice_for_sites.py::test_jobs_that_only_the_mirror_has
   nats stream rmm: findings/test_advice_for_sites.py::test_jobs_that_only_the_mirror_has
@@ -49,6 +49,10 @@ standby_missing:
 stream_behind:
   assess: findings/test_advice_for_losses.py::test_accepting_one_loss_after_the_other_changes_no_stream
   restore: findings/test_advice_for_losses.py::test_a_restore_returns_the_old_messages_and_keeps_the_new
+stream_copies_differ:
+  backup: cluster/test_diverged_copies.py::test_a_copy_with_a_hole_is_found_and_healed
+  nats stream edit: cluster/test_diverged_copies.py::test_a_copy_with_a_hole_is_found_and_healed
+  step-down: cluster/test_diverged_copies.py::test_a_copy_with_a_hole_is_found_and_healed
 stream_copy_ahead:
   jetstream_salvage: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
   nats stream edit: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on

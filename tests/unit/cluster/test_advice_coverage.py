@@ -14,6 +14,7 @@ import re
 from pathlib import Path
 
 import yaml
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors import lag
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import assess, site_status
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.strays import STRAYS
 
@@ -33,7 +34,7 @@ SOURCES = (
 #: The ids that the source does not spell out where it builds the finding.
 COMPUTED = {
     "worst.word": ["stream_lost", "stream_recreated", "stream_behind"],
-    "f'mirror_{lag.state}'": ["mirror_purged"],
+    "f'mirror_{lag.state}'": [],  # see of_mirror_states
 }
 #: This function only quotes the remedy of writes_refused or jetstream_disabled, which is reported too.
 QUOTING = "hindrance"
@@ -105,13 +106,19 @@ def ids_of(node):
     if isinstance(node, ast.Constant):
         return [node.value]
     text = ast.unparse(node)
-    return COMPUTED.get(text) or [re.sub(r"f'\{.*kind\}(\w+)'", rf"{kind}\1", text) for kind in ("stream", "consumer")]
+    if text in COMPUTED:
+        return COMPUTED[text]
+    return [re.sub(r"f'\{.*kind\}(\w+)'", rf"{kind}\1", text) for kind in ("stream", "consumer")]
 
 
 @functools.cache
 def source():
     paths = [path for pattern in SOURCES for path in (checkout.ROOT / "plugins").glob(pattern)]
     return Source((path.stem, path.read_text(encoding="utf-8")) for path in paths)
+
+
+def of_mirror_states():
+    return [(f"mirror_{state}", "".join(one)) for state, text in lag._REMEDY.items() for one in COMMAND.findall(text)]
 
 
 def under_next():
@@ -129,7 +136,7 @@ def under_next():
 
 
 def test_each_command_of_a_finding_has_a_test():
-    printed = {*source().of_remedies(), *under_next()}
+    printed = {*source().of_remedies(), *of_mirror_states(), *under_next()}
     listed = {(code, command) for code, tests in LISTED.items() for command in tests}
     assert printed - listed == set(), "Run these commands in a test (integration/advice.py), and add it to advice.yml."
     assert listed - printed == set(), "advice.yml lists commands that no finding prints."

@@ -113,7 +113,7 @@ def test_the_longest_copy_leads_before_the_others_are_replaced(counts: tuple[int
     differences = look(*((1, 10, count) for count in counts)).values()
     (finding,) = findings(picture(THREE, frozenset(THREE)), differences)
     assert ("nats stream cluster step-down S --preferred n2" in finding.remedy) is first
-    assert "nats stream edit S --force --replicas 1 && nats stream edit S --force --replicas 3" in finding.remedy
+    assert "nats stream edit S --replicas 1 && sleep 10 && nats stream edit S --replicas 3" in finding.remedy
 
 
 def test_2_10_gets_a_step_down_without_a_preferred_server():

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
-import shlex
 import typing as t
 
 from ..._snapshot.states import CLOCKS_NS, Key
@@ -165,10 +164,9 @@ def _remedy(picture: Picture, one: Difference) -> str:
             f"Make {name} the leader, because it has the most messages: {step_down_advice(picture, stream, name)}."
         )
     backup = f"Take a backup: {commands.run('backup', {})}."
-    edit = f"nats stream edit {shlex.quote(stream.name)} --force --replicas"
     rebuild = (
-        f"Rebuild the other replicas from the leader: {edit} 1 && {edit} {stream.group.wanted}. Between the two "
-        "commands, the stream has only one replica. Acknowledged messages may be redelivered."
+        f"Rebuild the other replicas from the leader: {commands.rebuild_replicas(stream.name, stream.group.wanted)}. "
+        "Between the two commands, the stream has only one replica. Acknowledged messages may be redelivered."
     )
     # The backup runbook refuses an incomplete leader.
     return " ".join([*steps, *((rebuild, backup) if best[0] in one.incomplete else (backup, rebuild))])

@@ -259,7 +259,9 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
         return False
     if confirmed.last_seq is None:
         return True
-    if now is None or now.last_seq < confirmed.last_seq:
+    if now is None:
+        return confirmed.last_seq == 0
+    if now.last_seq < confirmed.last_seq:
         return False
     # Restored up to there: an older backup also begins with an earlier sequence. But no message there is younger.
     then = State(*now.key, last_seq=confirmed.last_seq, last_ts=int((confirmed.until or 0) * 1e9))
@@ -296,8 +298,10 @@ def _finding(
     if now is None and unlisted:
         detail += f" The stream may be on {unlisted}, which returned no stream list."
     end = max(one.earlier.state.last_seq for one in losses)
-    confirm = _confirm_command(before, [] if now else [one.earlier for one in losses])
-    give_up = f"If this was intentional, accept the loss: {confirm}."
+    accept = commands.run("assess", {"assess_given_up": [before.label]})
+    give_up = f"If this was intentional, accept the loss: {accept}."
+    if any(commands.in_set(one.earlier.path) for one in losses):
+        give_up += " Retention keeps its last backup until you list the stream in backup_given_up."
     if backup is None:
         detail += (
             f" No backup contains {'the lost messages' if worst.affected else 'them'}."
@@ -316,15 +320,9 @@ def _finding(
         )
     if now and now.traits.queue and how == "merge":
         there += " Messages acknowledged after the backup are redelivered."
-    remedy = f"Restore the stream: {commands.restore_from({backup.path: how})[0]}.{there} {give_up}"
+    (restore,) = commands.restore_from({backup.path: how}, before.account)
+    remedy = f"Restore the stream: {restore}.{there} {give_up}"
     return Finding(worst.word, CRITICAL, (before.label,), detail, remedy, backup.path, how)
-
-
-def _confirm_command(state: State, gone_since: t.Iterable[Earlier]) -> str:
-    """The command that confirms the loss. For a missing stream, it also changes the note in the repository."""
-    if any(commands.in_set(one.path) for one in gone_since):
-        return commands.run("backup", {"backup_given_up": [state.label]})
-    return commands.run("assess", {"assess_given_up": [state.label]})
 
 
 def _consumers(now: State, earlier: t.Iterable[Earlier], last_merge: t.Callable[[State], int]) -> t.Iterator[Finding]:

@@ -45,7 +45,8 @@ _REMEDY: dict[State, str] = {
     "stream rmm {mirror} SEQUENCE.",
     "split": "Run jetstream_site_rejoin immediately. It saves the messages that exist only on the other site, and "
     "resolves the split brain.",
-    "missing": "Run jetstream_site_mirror. If the origin was deleted intentionally, delete its mirror.",
+    "missing": "If the mirror is gone, run jetstream_site_mirror. If the origin is gone, back up the mirror if you "
+    "need its messages. Then delete it on the standby site: nats stream rm {mirror}.",
 }
 _REJOIN = "Run jetstream_site_rejoin. It saves the messages that exist only on the other site."
 

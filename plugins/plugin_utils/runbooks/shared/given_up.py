@@ -72,9 +72,10 @@ def up_to(account: str, stream: str, last_seq: t.Any) -> str:
 
 
 def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
-    """The latest accepted loss of each stream in a picture, with its sequence and its time.
+    """The latest accepted loss of each stream, with its sequence and its time.
 
     A loss without them counts up to the present end of the stream, and only against what is older than the picture.
+    Of a missing stream, only the acceptance of all its messages is kept.
     """
     ends = {(one["account"], one["stream"]): one["last_seq"] for one in cluster["streams"]}
     now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(cluster["taken"] - 1))
@@ -83,8 +84,8 @@ def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
         account, _between, rest = (one.strip() for one in label.rpartition(" > "))
         stream, *limits = (one.strip() for one in rest.split(" @ "))
         key = (cluster["account_ids"].get(account, account), stream)
-        if key in ends:
+        if key in ends or limits[:1] in ([], ["0"]):
             until = limits[1] if len(limits) > 1 else now
-            found.append((until, key, limits[0] if limits else ends[key]))
+            found.append((until, key, limits[0] if limits else ends.get(key, 0)))
     found.sort(key=lambda one: one[0])
     return sorted({key: f"{up_to(*key, end)} @ {until}" for until, key, end in found}.values())

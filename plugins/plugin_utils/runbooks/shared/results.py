@@ -103,6 +103,8 @@ class Stream(Group, total=False):
     stream: str
     messages: int
     last_seq: int
+    storage: str
+    bytes: int
     consumers: list[Consumer]
 
 

@@ -64,6 +64,7 @@ class ClusterVariables(BaseVariables, total=False):
     #: By server, and then by stop, wipe, start, copy or fetch.
     commands: dict[str, dict[str, list[str]]]
     service: str
+    keep_store: bool
     #: The actions add this. It finds the inventory host of a server.
     hosts: t.Callable[[str], Host | None]
 
