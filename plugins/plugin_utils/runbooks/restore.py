@@ -89,7 +89,8 @@ def decide(facts: Facts) -> RestoreDecision:
 def _sources(facts: Facts) -> list[Source]:
     accounts = list(facts["accounts"])
     chosen, into = (_listed(facts, str(facts.get(one) or "")) for one in ("account", "into"))
-    if facts.get("account") in facts.get("stored", ()) and chosen not in facts["stored"]:
+    directories = {one["path"].split("/")[-2] for one in ran(facts.get("called")).get("sets") or ()}
+    if facts.get("account") in directories and chosen not in directories:
         chosen, into = facts["account"], into or chosen  # The directory is not named after its account.
     name = facts.get("stream_name") or ""
     restoring.check_options(facts.get("options") or {}, "restore_options")

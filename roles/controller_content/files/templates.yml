@@ -1375,6 +1375,16 @@ controller_templates:
           type: textarea
           min: 0
           max: 16384
+        - question_name: Keep store
+          question_description: Whether an inventory host keeps the old store on its disk. false deletes it once other servers have
+            all its data. A kept store needs free space, and lowers the storage limit of a server without max_file_store. Defaults to
+            the inventory value, or else true.
+          variable: replace_disks_keep_store_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
         - question_name: Wait timeout
           question_description: Seconds to wait for each stream move, and for each server to catch up. Defaults to the inventory value,
             or else 600.
@@ -1435,6 +1445,16 @@ controller_templates:
           type: textarea
           min: 0
           max: 16384
+        - question_name: Keep store
+          question_description: Whether an inventory host keeps the old store on its disk. false deletes it once other servers have
+            all its data. A kept store needs free space, and lowers the storage limit of a server without max_file_store. Defaults to
+            the inventory value, or else true.
+          variable: replace_disks_keep_store_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
         - question_name: Wait timeout
           question_description: Seconds to wait for each stream move, and for each server to catch up. Defaults to the inventory value,
             or else 600.
