@@ -264,7 +264,7 @@ stray_copies:
 differing_replicas:
   description:
     - One entry per V(stream_copies_differ) finding, with its C(detail) and C(remedy). C(has_more) indicates whether a
-      replica has messages that the leader lacks.
+      replica has messages that the leader lacks, and that no queue consumer can have acknowledged.
   returned: with system credentials
   type: list
   elements: dict

@@ -433,6 +433,8 @@ def conclude(facts: Facts) -> Draft:
     behind = _places_behind(facts.get("copies") or (), facts.get("old_copies") or ()) if report.get("failure") else ""
     followers = [one["name"] for _account, one in _selected(facts, "differing_replicas") if not one["has_more"]]
     replicas = verdict.named("stream_copies_differ", followers) if followers else ""
+    if followers:
+        report["next"] = [*report.get("next", ()), commands.run("assess", {})]
     return verdict.close(report, broken=[behind, replicas], unchecked=unchecked)
 
 
@@ -477,7 +479,7 @@ def _draft(facts: Facts) -> Draft:
     astray = _stray_streams(facts) if facts.get("runs") else []
     results += [result_entry("back up", one["name"], "failed", one["detail"]) for _account, one in astray]
     differing = [one for _account, one in _selected(facts, "differing_replicas")] if facts.get("runs") else []
-    warnings += [f"{one['name']}: {one['detail']} {one['remedy']}" for one in differing if not one["has_more"]]
+    warnings += [f"{one['name']}: {one['detail']}" for one in differing if not one["has_more"]]
     sent = facts.get("copies") or ()
     old = facts.get("old_copies") or ()
     at_places: list[CopyRun | PruneRun] = [*sent, *old]

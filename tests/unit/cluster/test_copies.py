@@ -55,7 +55,7 @@ def test_dead_servers_are_not_compared() -> None:
 
 def acknowledged(*floors):
     workers = (
-        Consumer("APP", "S", "c", True, group(3, *THREE, alive=frozenset(THREE)), ack_floor=floor) for floor in floors
+        Consumer("APP", "S", "c", True, group(3, *THREE, alive=frozenset(THREE)), floor, floor) for floor in floors
     )
     return {"retention": "interest", "consumers": tuple(workers)}
 
@@ -84,6 +84,12 @@ POLLS = {
 @pytest.mark.parametrize(("first", "second", "config", "lasts"), POLLS.values(), ids=POLLS)
 def test_the_next_poll_tells_missing_messages_from_timing(first, second, config, lasts):
     assert look(*first, **config)["S"].lasts(look(*second, **config)["S"]) is lasts
+
+
+def test_a_follower_with_acknowledged_jobs_does_not_stop_backups():
+    assert look(*reversed(HEAD), **acknowledged(0))["S"].affects_leader
+    assert not look(*reversed(HEAD), **acknowledged(0, 6))["S"].affects_leader
+    assert not look(*HEAD)["S"].affects_leader
 
 
 def test_the_remedy_names_what_it_deletes_if_no_replica_is_complete():

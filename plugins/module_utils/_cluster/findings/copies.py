@@ -56,6 +56,16 @@ class Difference:
     def incomplete(self) -> set[str]:
         return {short for short, _full in self.pairs}
 
+    @property
+    def affects_leader(self) -> bool:
+        """Whether a backup would lack messages. A queue's follower may only have missed acknowledgements."""
+        stream = self.stream
+        delivered = max((one.delivered for one in stream.consumers), default=0) if stream.traits.queue else 0
+        # Without a leader, any replica can be elected.
+        return any(
+            stream.group.leader in ("", short) and self.copies[full].first_seq > delivered for short, full in self.pairs
+        )
+
     def lasts(self, now: Difference) -> bool:
         """Whether the next poll confirms it."""
         return bool(self.pairs & dataclasses.replace(now, before=self.copies).pairs)
@@ -127,8 +137,7 @@ def values(picture: Picture, one: Difference) -> Json:
         "account_id": ids.get(stream.account, stream.account),
         "stream": stream.name,
         "name": stream.label,
-        # Without a leader, any replica can be elected.
-        "has_more": stream.group.leader in {"", *one.incomplete},
+        "has_more": one.affects_leader,
         "detail": _detail(picture, one),
         "remedy": _remedy(picture, one),
     }
