@@ -129,6 +129,21 @@ streams:
     status:
       description: V(held) or V(failed). In check mode, V(would_hold) replaces V(held).
       type: str
+    expired:
+      description: Number of backed-up messages that have expired by C(max_age) or their TTL.
+      type: int
+      returned: in check mode, if there are any
+      version_added: 1.3.0
+    expired_estimated:
+      description: Whether that number is an estimate, as for an object store or a stream above 32 MiB.
+      type: bool
+      returned: in check mode, if true
+      version_added: 1.3.0
+    expires_at:
+      description: When the last backed-up message expires.
+      type: str
+      returned: in check mode, if that is within an hour, or with the warning C(expires_soon)
+      version_added: 1.3.0
     changes:
       description: Changes to the configuration and the consumers since the backup. The recovery keeps them.
       type: list

@@ -141,6 +141,21 @@ streams:
     live_seq:
       description: Last sequence number in the live stream before the restore.
       type: int
+    expired:
+      description: Number of backed-up messages that have expired by C(max_age) or their TTL.
+      type: int
+      returned: if there are any
+      version_added: 1.3.0
+    expired_estimated:
+      description: Whether that number is an estimate, as in check mode for a stream above 32 MiB.
+      type: bool
+      returned: if true
+      version_added: 1.3.0
+    expires_at:
+      description: When the last backed-up message expires.
+      type: str
+      returned: if that is within an hour, or with the warning C(expires_soon)
+      version_added: 1.3.0
     changes:
       description: Changes to the configuration and the consumers since the backup. The recovery keeps them.
       type: list

@@ -375,6 +375,13 @@ backups:
         - Most recent full verification of these exact files, with C(time), C(valid), C(problems) and C(engine).
           V(null) if there was none.
       type: dict
+    expiry:
+      description:
+        - What would expire in a restore now, as C(expired), C(expired_estimated), C(expires_at) and C(warning_details) of
+          M(natsops.jetstream.jetstream_stream_restore). It ignores per-message TTLs.
+      type: dict
+      returned: with O(newest_only), if anything expires
+      version_added: 1.3.0
     last_drill:
       description:
         - Most recent restore drill of these exact files, with C(time), C(status), C(passed), C(seconds),

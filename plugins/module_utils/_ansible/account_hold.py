@@ -54,5 +54,5 @@ def _warning(one: Held) -> Note:
 
 def _held(one: Held) -> Json:
     values = dataclasses.asdict(one)
-    del values["changed"], values["warnings"]
-    return values
+    del values["changed"], values["warnings"], values["expiry"]
+    return {**values, **one.expiry}

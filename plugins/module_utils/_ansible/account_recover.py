@@ -9,9 +9,11 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._base.notes import details
 from .._base.text import count
 from .._nats.model import Json
 from .._nats.session import Session
+from .._render.expiry import expiry_summary
 from .._repository.errors import RestoreError
 from .._repository.local.held import Record
 from .._repository.results import failure_json
@@ -53,14 +55,15 @@ async def _recover(context: Context, session: Session, backup: Newest, record: R
         values,
         warnings=(*backup.warnings, *without, *recovery.warnings),
         failure=_failure(streams),
-        sentence=sentences.recover_sentence(values["streams"], values["consumers"], context.took),
+        sentence=sentences.recover_sentence(values["streams"], values["consumers"], context.took)
+        + expiry_summary({one.stream: one.expiry for one in streams}, details(recovery.warnings)),
     )
 
 
 def _values(one: Recovered) -> dict[str, t.Any]:
     values = {**dataclasses.asdict(dataclasses.replace(one, failure=None)), **failure_json(one.failure)}
-    values.pop("failure")
-    return values
+    del values["failure"], values["expiry"]
+    return {**values, **one.expiry}
 
 
 def _failure(streams: t.Sequence[Recovered]) -> RestoreError | None:

@@ -13,16 +13,18 @@ import os
 import typing as t
 
 from .._base.lookup import is_dir
-from .._base.notes import Note
+from .._base.notes import Note, details
 from .._base.text import count
 from .._base.threads import in_thread
 from .._nats.errors import OptionsError
 from .._nats.model import Json
+from .._repository.checks.backup import Backup
 from .._repository.checks.batch import CheckResult, Share, check_backups
 from .._repository.checks.reader import BackupReader, Query, RepositoryReader
 from .._repository.checks.records import checked_json, drilled_json, last_drill
 from .._repository.checks.summary import account_in
 from .._repository.errors import PathError
+from .._repository.expiry import Expiry
 from .._repository.local.damage import with_empty_warning
 from .._repository.local.directory import looks_like_backup, normal_path
 from .._repository.local.safety import is_safety_backup
@@ -95,7 +97,7 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     found = Selection(params, query, lambda given: local_backups(given, query))
     try:
         backups = found.backups()
-        rows = _rows(check_backups(backups, level, share, stop=stop), backups)
+        rows = _rows(check_backups(backups, level, share, stop=stop), backups, with_expiry=params["newest_only"])
     finally:
         found.flush()
     # What the command line leaves for a stream in memory is passed over, unless it is all there is.
@@ -143,7 +145,7 @@ def no_backups(path: str) -> PathError:
     return wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "a stream or account backup")
 
 
-def _rows(looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReader]) -> list[_Row]:
+def _rows(looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReader], *, with_expiry: bool) -> list[_Row]:
     """An entry for each backup. Little else is kept: 10,000 manifests take 100 MiB."""
     rows = []
     for one in looked:
@@ -152,6 +154,7 @@ def _rows(looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReader]
             "last_full_check": checked_json(one.checked),
             "last_drill": drilled_json(last_drill(one.backup)),
             **membership(one.backup.path, readers[one.backup.path].known),
+            **(_expiry(one.backup) if with_expiry and one.backup.valid and one.backup.stream else {}),
         }
         passed = one.backup if one.backup.stream else with_empty_warning(one.backup)
         manifest = one.backup.manifest if one.backup.valid else None
@@ -161,6 +164,13 @@ def _rows(looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReader]
         )
     # An archive removes sets whose moments are all in a later one.
     return [row for row in rows if row.reader.remains(row.entry["path"])]
+
+
+def _expiry(backup: Backup) -> Json:
+    """What a restore would report now. Without a meta leader, no restore can be previewed."""
+    found = dataclasses.replace(Expiry.of_state(backup.config, backup.state), consumers=backup.consumers)
+    values, warnings = found.values(), details(found.notes())
+    return {"expiry": {**values, "warning_details": warnings}} if values or warnings else {}
 
 
 def _restorable(query: Query, rows: t.Sequence[_Row], sets: t.Mapping[RepositoryReader, list[Json]]) -> list[Json]:

@@ -206,6 +206,8 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
     )
     if replace and name in job.target.pinned and existing.last_seq == backup.up_to:
         of_config.append("sources: the stream would need opt_start_seq, because its origin stream is restored")
+    if replace and not existing.last_seq and job.home.target and job.home.notes_after(existing):
+        of_config.append(f"cluster: the stream belongs in {job.home.target}")
     differences = (*of_config, *of_state, *of_consumers)
     if marker_of(existing):
         # An interrupted restore left it. If all data is there, finish it. Otherwise replace the rest.

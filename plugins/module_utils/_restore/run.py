@@ -16,13 +16,14 @@ from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
 from .._nats.stream_shapes import wrong_in_config
 from .._repository.errors import ConflictError
+from .._repository.expiry import Expiry
 from .._repository.local.open_data import require_digest
 from .._repository.local.safety import KEPT, REPLACED
 from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
 from .errors import OccupiedError
 from .execute import Attempt, Execution
-from .expiry import Expiry, expiry_of
+from .expiry import expiry_of
 from .home import Home, find_home
 from .job import RestoreJob
 from .live.marker import RestoreLock, marker_of

@@ -21,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, Warnings
-from .shared import cluster, comparison, drafts, fence, loss, pods, records
+from .shared import cluster, comparison, drafts, expiry, fence, loss, pods, records
 from .shared.facts import BaseDecision, Output, PodSet, Preview
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -616,6 +616,8 @@ def conclude(facts: Facts) -> Draft:
         report["next"] = [*loss.remedies(report["lost"], recovered, repository, older), *report.get("next", [])]
     if not facts.get("failure"):
         report.update(_outcome(facts, report, again))
+    only_there = {(one["account"], one["stream"]) for one in decision.get("held") or () if not one.get("consumer")}
+    expiry.add_to_report(facts, report, lambda key: key in only_there)
     told = [] if action == "none" else ["stream_missing_replicas"]
     comparison.add_to_report(facts, report, again, about=[server], told=told)
     fence.add_to_report(facts, report)

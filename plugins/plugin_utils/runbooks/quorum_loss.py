@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import typing as t
 
@@ -15,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
-from .shared import capacity, cluster, comparison, drafts, fence, loss, pods, routes, verdict
+from .shared import capacity, cluster, comparison, drafts, expiry, fence, loss, pods, routes, verdict
 from .shared.facts import BaseDecision, Output, Preview
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -33,7 +34,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
-from .shared.repository import store_options
+from .shared.repository import store_options, stored_backups
 from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
 from .shared.statefulset import HOLD, WIPE, StatefulSet
@@ -153,6 +154,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     else:
         facts["rescue"] = ask(META_RESCUE, {**facts["rescue_options"], **login}, check=True)
         cluster.need_picture(picture)
+        if place or facts["rescue_options"]["backups"]:
+            with contextlib.suppress(InputError):  # it only predicts what expires, and must not block a rescue
+                facts["backups"] = checked(stored_backups(ask, own))
         facts["copies"] = previews(Machines(ask, own), "copy", picture, cluster.voters(picture))
         if cluster.oldest_version(picture) < (2, 15):
             facts["starts"] = previews(supervisor, "start", picture, off)
@@ -550,6 +554,9 @@ def conclude(facts: Facts) -> Draft:
         report.update(_outcome(facts, report, dead, again))
     if report.get("outcome") in ("done", "nothing_to_do") and (why := _left_out(facts)):
         report.update({"failure": why, "acted": True, "next": [commands.run("assess", {})]})
+    streams = ran(facts.get("cluster")).get("streams") or ()
+    surviving = {(one["account"], one["stream"]) for one in streams if any(each["present"] for each in one["replicas"])}
+    expiry.add_to_report(facts, report, lambda key: key not in surviving)
     told = ["stream_no_leader", "stream_sourcing_stalled", *([] if action == "none" else ["stream_missing_replicas"])]
     comparison.add_to_report(facts, report, again, about=dead, told=told)
     _report_sourcing(ran(facts.get("sourcing")), report)

@@ -14,9 +14,10 @@ import pytest
 import yaml
 
 from integration import rounds
+from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import Server, oracle, wait_for
-from servers.fixtures import MakeServer
+from servers.fixtures import MakeCluster, MakeServer
 
 SECOND = 10**9
 TTL = pytest.mark.min_server("2.11.0")
@@ -136,3 +137,31 @@ def test_the_plan_and_the_closing_message(make_server: MakeServer, tmp_path: Pat
     remedy |= {"restore_on_conflict": given["restore_on_conflict"], "restore_replace_confirm": ["APP > OLD"]}
     assert runbooks.run("restore", restore_safety_path=safety, **remedy).code == 0
     assert rounds.messages(server, "OLD") == 2
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize(("runbook", "dead"), [("node_loss", ["n3"]), ("quorum_loss", ["n2", "n3"])])
+def test_repairs(make_cluster: MakeCluster, tmp_path: Path, runbook: str, dead: list[str]) -> None:
+    cluster = make_cluster(version="2.15.3", tags=kit.tags(3))
+    old = {"max_age": 8 * SECOND}
+    for name, server, config in (("JOBS", "n3", {"retention": "interest"}), ("OLD", "n3", old), ("KEPT", "n1", old)):
+        rounds.create_stream(cluster, name, placement={"tags": [f"only:{server}"]}, **config)
+        oracle.ask(cluster, f"STREAM.UPDATE.{name}", {**oracle.stream_info(cluster, name)["config"], "placement": None})
+    rounds.create_consumers(cluster, "JOBS", ["worker"], inactive_threshold=600 * SECOND)
+    for name in ("JOBS", "OLD", "KEPT"):
+        rounds.publish(cluster, f"{name}.a", b"1", b"2")
+    runbooks = Runbooks(cluster, tmp_path)
+    runbooks.environment["NATS_URL"] = cluster.node("n1").url
+    rounds.backup_account(cluster, runbooks.repository / "APP", sets=True)
+    for name in dead:
+        cluster.node(name).kill()
+    time.sleep(8)
+    own = {"node_loss_server": "n3", "node_loss_disk": "lost"} if runbook == "node_loss" else {"quorum_loss_dead": dead}
+    plan = runbooks.run(runbook, **own)
+    done = runbooks.paste(plan.report["next"][0])
+    for ran in (plan, done):
+        print(ran.output)
+        assert ran.code == 0, ran.output
+        assert ran.names("2 messages of APP > OLD", "restore_options.config", "JOBS > worker", "10 min"), ran.output
+        assert not ran.names("KEPT")

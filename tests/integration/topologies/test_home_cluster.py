@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.mani
 
 from chaos.driver import drive
 from integration import rounds
+from integration.cluster import kit
 from integration.topologies import shapes
 from servers import Cluster, oracle
 from servers.fixtures import MakeCluster, MakeServer
@@ -102,6 +103,29 @@ def test_a_backup_that_records_only_the_connected_cluster(scene: Scene) -> None:
     file.write_bytes(dataclasses.replace(manifest, server=server).dump())
     rounds.delete(scene.home, ["S"])
     assert (scene.restore(), scene.where()) == (["cluster_unknown"], ("C2", 2))
+
+
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_a_repair_beside_a_wildcard_stream(make_cluster: MakeCluster, tmp_path: Path, end: str) -> None:
+    """After a shutdown, the hold recreates the streams in the connected cluster. After a kill, it updates them."""
+    cluster = shapes.super_cluster(make_cluster, 3, 2, tags=kit.tags(5))
+    near, path, configs = cluster.node("n1"), tmp_path / "APP", {}
+    rounds.create_stream(near, "W", subjects=["*.*.*"], no_ack=True, max_msgs=1)
+    for name in ("EMPTY", "S"):
+        rounds.create_stream(near, name, subjects=[name], placement={"tags": ["only:n5"]})
+        configs[name] = oracle.ask(near, f"STREAM.UPDATE.{name}", {"name": name, "subjects": [name]})["config"]
+    rounds.publish(near, "S", b"1", b"2")
+    rounds.backup_account(near, path, streams=list(configs))
+    kit.not_leader(cluster, "n5")
+    getattr(cluster.node("n5"), end)()
+    assert set(rounds.statuses(rounds.module("account_hold", near, path)).values()) == {"held"}
+    removed = kit.run("peer_remove", cluster, peer="n5", accept_data_loss=True, accounts=kit.accounts(cluster))
+    assert not removed.get("failed"), removed["msg"]
+    rounds.module("account_recover", near, path)
+    for name, config in configs.items():
+        info = oracle.stream_info(near, name)
+        assert (info["cluster"]["name"], info["config"]) == ("C2", config)
+    assert rounds.messages(near, "S") == 2
 
 
 def test_a_cluster_that_is_full_or_gone(make_cluster: MakeCluster, tmp_path: Path) -> None:

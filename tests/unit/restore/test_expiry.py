@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import format_ns
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.expiry import Expiry
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import ConsumerRecord
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.expiry import Expiry
 
 MINUTE = 60 * 10**9
 DAY = 1440

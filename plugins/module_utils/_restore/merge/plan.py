@@ -25,6 +25,7 @@ from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import DIFFERED, state_of
 from ..._repository.checks.recovery import removes_messages
 from ..._repository.errors import RestoreError
+from ..._repository.expiry import Expiry
 from ..._repository.local.chain import chained, summed
 from ..._repository.local.merge_log import MergeRecord
 from ..._repository.manifest import ConsumerRecord, SourceRecord, sequences
@@ -32,7 +33,6 @@ from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.report import SnapshotConsumer, SnapshotReport
 from ..._snapshot.states import of_backup, remaining, time_ns, traits_of
-from ..expiry import Expiry
 from ..job import RestoreJob
 from ..live.consumers import wait_for_consumers
 from ..model import with_options

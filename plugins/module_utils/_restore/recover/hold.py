@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import os
 import typing as t
 
 from ..._base.notes import Note
@@ -20,10 +21,15 @@ from ..._nats.api import JetStream
 from ..._nats.definition import Definition
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
+from ..._nats.own_subjects import spellings
+from ..._repository.checks.backup import inspect
 from ..._repository.errors import BackupError, ConflictError
+from ..._repository.expiry import Expiry
 from ..._repository.local import held
 from ..._repository.local.held import Entry, Record
 from ..._repository.manifest import ConsumerRecord, Manifest
+from ..._snapshot.errors import FormatError
+from ..expiry import expiry_of, needs_data
 from ..live.delete import delete_probe
 from ..live.fence import wait_until_quiet
 from ..preflight.checks import Servers
@@ -66,6 +72,7 @@ class Held:
     changes: tuple[str, ...] = ()
     changes_complete: bool = False
     warnings: tuple[Note, ...] = ()
+    expiry: Json = dataclasses.field(default_factory=dict)
 
 
 async def hold(
@@ -86,6 +93,7 @@ async def hold(
     `saved`: the streams in the saved cluster state.
     """
     listing = await js.streams()
+    js.own_subjects.avoid(manifest.config for manifest in known.values())
     missing = set(listing.missing)
     there = listing.names
     holding = _Holding(js, path, record, saved, placement, check=check)
@@ -101,6 +109,10 @@ async def hold(
 def _alone(config: Json) -> bool:
     """Whether a stream has subjects and a single copy. A replicated stream may only be electing a leader."""
     return replicas_of(config) == 1 and bool(config.get("subjects"))
+
+
+def _records(known: Definition) -> tuple[ConsumerRecord, ...]:
+    return tuple(ConsumerRecord.archived(name, one.config, {}) for name, one in known.consumers.items())
 
 
 class _Holding:
@@ -165,7 +177,19 @@ class _Holding:
             return found
         since = Redefinition(manifest, known)
         warnings = tuple(since.warnings(keeps_creation_time=self._js.line.keeps_creation_time))
+        if self._check:
+            expiry = await self._expiry(manifest, known)
+            found, warnings = dataclasses.replace(found, expiry=expiry.values()), (*warnings, *expiry.notes())
         return dataclasses.replace(found, changes=since.changes, changes_complete=state != SILENT, warnings=warnings)
+
+    async def _expiry(self, manifest: Manifest, known: Definition) -> Expiry:
+        """What will expire in the restore. That has no plan of its own until the dead server is removed."""
+        found, path = Expiry.of_state(known.config, manifest.state), os.path.join(self._path, manifest.stream)
+        if needs_data(known.config, manifest.state):
+            with contextlib.suppress(FormatError, OSError):  # the restore reports damage
+                backup = await to_its_end(lambda _stop: inspect(path, "none"))
+                found = await expiry_of(backup, known.config, 0) if backup.valid else found
+        return dataclasses.replace(found, consumers=_records(known))
 
     async def _with_definition(self, manifest: Manifest, known: Definition, state: str) -> Held | None:
         name, gone, entry = manifest.stream, state == GONE, self.entries.get(manifest.stream)
@@ -239,7 +263,9 @@ class _Holding:
         """Whether the stream is already held. The meta group answers that, also if the stream's leader is dead."""
         held = recreated.held_config(config)["subjects"][0]
         own = str(config["subjects"][0]).replace("*", _SAMPLE).replace(">", _SAMPLE)
-        return await self._has(config["name"], held) and not await self._has(config["name"], own)
+        if await self._has(config["name"], own):
+            return False
+        return any(await asyncio.gather(*(self._has(config["name"], one) for one in spellings(held))))
 
     async def _has(self, name: str, subject: str) -> bool:
         answer = await self._js.call("STREAM.NAMES", {"subject": subject}, what=f"hold status of stream {name}")
@@ -248,12 +274,11 @@ class _Holding:
     async def _refused(self, manifest: Manifest, known: Definition, config: Json) -> str:
         """Why a new stream could not be created; empty if it can. Check mode only asks, without a trial stream."""
         existing = StreamInfo(known.config, manifest.state, manifest.created)
-        consumers = [ConsumerRecord.archived(name, one.config, {}) for name, one in known.consumers.items()]
         why = ""
         try:
             await ask_once(self._js, config, existing)
             if not self._check:
-                await try_with_probe(self._js, consumers, config, existing)
+                await try_with_probe(self._js, _records(known), config, existing)
         except ApiError as exc:
             why = f"{exc.description} ({exc.err_code})"
         except BackupError as exc:

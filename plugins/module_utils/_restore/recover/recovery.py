@@ -14,6 +14,7 @@ import os
 import typing as t
 
 from ..._backup.continuity import merged_since
+from ..._base.changes import changes
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._base.threads import to_its_end
@@ -64,8 +65,10 @@ _REASONS = {
 _MERGE = "To combine the live messages with the backup, restore {} with on_conflict: merge"
 _PATIENCE = 15.0
 _EXPIRY_TIMEOUT = 5.0
-# The causes of restore warnings that leave a stream or consumer other than it was declared.
-_REPORTED = ("declaration_fails", "create_failed", "differs")
+# The codes and causes of restore warnings that leave a stream or consumer other than it was.
+_REPORTED = frozenset(
+    "declaration_fails create_failed differs messages_expired expires_soon cluster_differs cluster_unknown".split()
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -89,6 +92,7 @@ class Recovered:
     backup: str = ""
     on_conflict: str = ""
     changes: tuple[str, ...] = ()
+    expiry: Json = dataclasses.field(default_factory=dict)
 
 
 class Recovery:
@@ -226,7 +230,9 @@ class Recovery:
         done: list[Recovered] = []
         configs = {name: (live.get(name) or self._recorded.entries[name]).config for name in names}
         members = [Member(name, os.path.join(self._directory(name), name), configs[name]) for name in names]
-        slots = asyncio.Semaphore(_PARALLEL)
+        js = self._session.js
+        js.own_subjects.avoid(manifest.config for manifest in self._known.values())
+        slots = asyncio.Semaphore(min(_PARALLEL, js.line.parallel_restores(js.has_peers)))
         for level in restore_order(members):
             done += await asyncio.gather(*(self._restore_one(member, live, slots) for member in level))
         return done
@@ -266,6 +272,7 @@ class Recovery:
                 config=since.overrides(),
                 redefine=since.with_consumers,
                 origins=False,
+                reports_expiry=True,
                 placement=verdict.placement,
                 temp_path=self._temp_path,
                 repository=self._record.repository,
@@ -278,10 +285,10 @@ class Recovery:
             return self._of(name, "failed", live, reason=result.reason, failure=result.failure)
         await self._recorded.restored(name)
         self.warnings = [one for one in self.warnings if one.stream != name]
-        self.warnings += [one for one in result.warnings if one.origin or one.cause in _REPORTED]
+        self.warnings += [one for one in result.warnings if one.origin or {one.kind, one.cause} & _REPORTED]
         self.warnings += since.warnings(keeps_creation_time=self._session.js.line.keeps_creation_time)
         await self._apply_limits(since)
-        return done
+        return dataclasses.replace(done, expiry=result.expiry)
 
     async def _definition(self, name: str, verdict: Decision) -> Definition:
         """The newest definition of a stream that is about to be replaced."""
@@ -602,6 +609,7 @@ async def _reset(js: JetStream, info: StreamInfo, record: ConsumerRecord, retent
             await js.reset_consumer(stream, record.name, seq)
             return []
     await js.delete_consumer(stream, record.name)
+    changes.record()
     if await created_in_place(js, info, own_config(record), seq):
         return []
     await js.create_consumer(stream, behind_floor(record, retention))

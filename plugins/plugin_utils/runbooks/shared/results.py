@@ -329,6 +329,7 @@ class Backup(OfAccount, total=False):
     age: float | None
     last_full_check: LastCheck
     last_drill: LastDrill
+    expiry: Result
 
 
 class SetEntry(t.TypedDict, total=False):
