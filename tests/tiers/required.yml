@@ -163,6 +163,11 @@ ci:
   - integration/restore/test_deletion.py::test_without_a_reservation_a_late_update_is_reported
   - integration/site/test_fenced_backups.py::test_a_stored_fence_is_not_restored
   - integration/known_issues/test_shard_metrics.py
+  # Expiry, wildcard subjects, and failures after a change.
+  - integration/restore/test_expiry.py::test_all_messages_have_expired[max_age]
+  - integration/restore/test_wildcard_subjects.py::test_replacing_the_wildcard_stream[*.audit.>]
+  - integration/restore/test_changed_on_failure.py::test_a_replacement_that_fails_after_the_deletion[account_restore-APP]
+  - integration/topologies/test_home_cluster.py::test_restore_replace_and_merge[1]
   # Ordinary twin cases with traffic, an object store and a new backup host, and a test of their judge.
   - integration/twin/test_sample.py::test_an_ordinary_account_survives_two_losses[1-1]
   - integration/twin/test_sample.py::test_an_ordinary_account_survives_two_losses[11-1]

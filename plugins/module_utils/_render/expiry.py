@@ -13,7 +13,8 @@ from .._base.text import count, listing, moment
 
 #: The result of one stream.
 Stream = t.Mapping[str, t.Any]
-CODES = ("messages_expired", "expires_soon")
+_CODES = ("messages_expired", "expires_soon")
+_REMEDY = " To keep expired messages, restore with config {max_age: 0}, or {allow_msg_ttl: false} for message TTLs."
 
 
 def expiry_effect(stream: Stream) -> str:
@@ -26,10 +27,11 @@ def expiry_summary(streams: t.Mapping[str, Stream], warnings: t.Iterable[Detail]
     """The end of a closing message: the count, and the first warning of each kind with its deadline and remedy."""
     groups: dict[tuple[str, bool], list[Detail]] = {}
     for one in warnings:
-        if one["code"] in CODES:
+        if one["code"] in _CODES or one["cause"] == "inactive_threshold":
             groups.setdefault((one["code"], bool(one["consumer"])), []).append(one)
     expired = {name: one for name, one in streams.items() if one.get("expired")}
     said = f" Expired: {_expired(list(expired.values()))} of {listing(expired, 4)}." if expired else ""
+    said += _REMEDY if expired and all(of_consumers for _code, of_consumers in groups) else ""
     for group in groups.values():
         first, *others = sorted(group, key=lambda one: -(one["messages"] or 0))
         names = [" > ".join(filter(None, (one["account"], one["stream"], one["consumer"]))) for one in others]

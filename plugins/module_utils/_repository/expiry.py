@@ -94,9 +94,15 @@ class Expiry:
         """A short lifetime is the application's choice. It is news only if the backup's age has used up most of it."""
         return self._time_left is not None and self._time_left < min(self.lifetime // 10, _DAY)
 
+    @property
+    def _is_cache(self) -> bool:
+        """Locks, sessions and caches outlive no daily backup, so a warning would come with every restore."""
+        volatile = self.config["name"].startswith("KV_") or self.config.get("storage") == "memory"
+        return volatile and 0 < self.lifetime < _DAY
+
     def _on_messages(self) -> Note | None:
         gone = 0 < self.messages <= self.expired and not self.estimated
-        if self.routine or not (gone or self._ends_soon):
+        if self.routine or self._is_cache or not (gone or self._ends_soon):
             return None
         name, rules = self.config["name"], Rules.of(self.config)
         limits = [f"max_age {duration(rules.max_age / SECOND)}"] * bool(rules.max_age) + ["Nats-TTL"] * rules.ttl

@@ -37,7 +37,7 @@ from .._repository.window import FAILED, Behind
 from .._snapshot.errors import FormatError
 from .downloads import Downloads
 from .errors import no_backup_there
-from .expiry import needs_data
+from .expiry import needs_data, with_expired_consumers
 from .model import RestoreOptions, Target, with_options
 from .order import Member, end_of, restore_order
 from .origins.conclusion import conclude
@@ -156,7 +156,13 @@ class AccountRestore:
         except ConnectionLostError as exc:
             notes = not_checked(names, f": {exc}")
         return [
-            dataclasses.replace(result, warnings=(*result.warnings, *notes.get(result.stream, ())))
+            dataclasses.replace(
+                result,
+                warnings=(
+                    *await with_expired_consumers(self._session.js, result.warnings),
+                    *notes.get(result.stream, ()),
+                ),
+            )
             for result in results
         ]
 

@@ -15,7 +15,7 @@ from .._base.changes import changes
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
 from .._nats.stream_shapes import wrong_in_config
-from .._repository.errors import ConflictError
+from .._repository.errors import ConflictError, VerificationError
 from .._repository.expiry import Expiry
 from .._repository.local.open_data import require_digest
 from .._repository.local.safety import KEPT, REPLACED
@@ -23,7 +23,7 @@ from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
 from .errors import OccupiedError
 from .execute import Attempt, Execution
-from .expiry import expiry_of
+from .expiry import expiry_of, with_expired_consumers
 from .home import Home, find_home
 from .job import RestoreJob
 from .live.marker import RestoreLock, marker_of
@@ -192,6 +192,10 @@ class Run:
             await require_digest(self._job.backup)  # the server or the sender may have met damage before the hash did
         if not isinstance(failure, NatsError):
             raise failure
+        if isinstance(failure, VerificationError) and self._expiry is not None:
+            notes = await with_expired_consumers(self._js, self._expiry.notes())
+            if gone := [one for one in notes if one.kind == "consumer_missing"]:
+                raise VerificationError(f"{failure.message} Probable cause: {gone[0]}", warnings=gone) from failure
         if isinstance(failure, ConflictError) and self._job.options.on_conflict == "merge" and not self._merges:
             # An application can have created the stream meanwhile. Then there is something to merge into.
             found = await self._js.find_stream(self._job.name)

@@ -22,6 +22,7 @@ from .._repository.errors import RestoreError
 from .._repository.local import safety
 from .._repository.local.open_data import require_digest
 from .._repository.results import RestoreResult
+from .expiry import with_expired_consumers
 from .job import RestoreJob, Slot
 from .merge import log
 from .merge.resume import interrupted_backup, unfinished_merges
@@ -73,6 +74,8 @@ async def restore_stream(
     result = dataclasses.replace(result, warnings=(*result.warnings, *directory.warnings))
     if target is None:
         (result,) = await conclude(session, account, [result], options.settle_timeout, check=check)
+    if target is None and not check:
+        result = dataclasses.replace(result, warnings=await with_expired_consumers(session.js, result.warnings))
     return result
 
 

@@ -13,10 +13,12 @@ from typing import Any
 import pytest
 import yaml
 
+from chaos.driver import Point, drive
 from integration import rounds
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import Server, oracle, wait_for
+from servers.ansible import run_module
 from servers.fixtures import MakeCluster, MakeServer
 
 SECOND = 10**9
@@ -34,17 +36,10 @@ def back_up_and_lose(server: Server, path: Path, name: str = "S") -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "config"),
-    [
-        ("S", {"max_age": 4 * SECOND}),
-        ("KV_S", {"max_age": 4 * SECOND, "max_msgs_per_subject": 5, "allow_rollup_hdrs": True}),
-        pytest.param("S", {"allow_msg_ttl": True}, marks=TTL),
-        pytest.param("S", {"allow_msg_ttl": True, "storage": "memory"}, marks=pytest.mark.min_server("2.15.0")),
-    ],
-    ids=["max_age", "bucket", "ttl", "ttl in memory"],
+    "config", [{"max_age": 4 * SECOND}, pytest.param({"allow_msg_ttl": True}, marks=TTL)], ids=["max_age", "ttl"]
 )
-def test_all_messages_have_expired(make_server: MakeServer, tmp_path: Path, name: str, config: dict[str, Any]) -> None:
-    server, path = make_server(), tmp_path / "S"
+def test_all_messages_have_expired(make_server: MakeServer, tmp_path: Path, config: dict[str, Any]) -> None:
+    server, path, name = make_server(), tmp_path / "S", "S"
     rounds.create_stream(server, name, **config)
     rounds.publish(server, f"{name}.a", b"1", b"2", headers={"Nats-TTL": "4s"} if "allow_msg_ttl" in config else None)
     before = oracle.fetch(server, name)
@@ -61,6 +56,20 @@ def test_all_messages_have_expired(make_server: MakeServer, tmp_path: Path, name
     result = rounds.restore_stream(server, path, safety_path=str(tmp_path / "safety"), **advice(warning))
     time.sleep(1.5)
     assert ("expired" in result, oracle.fetch(server, name)) == (False, before)
+
+
+def test_an_expired_cache_is_a_count(make_server: MakeServer, tmp_path: Path) -> None:
+    server, path = make_server(), tmp_path / "KV_S"
+    rounds.create_stream(server, "KV_S", subjects=["$KV.S.>"], max_age=4 * SECOND, max_msgs_per_subject=1)
+    rounds.publish(server, "$KV.S.a", b"1")
+    back_up_and_lose(server, path, "KV_S")
+    time.sleep(4)
+    drill = run_module("jetstream_backup_drill", {"path": str(path), "server_binary": str(server.program)})
+    assert (drill["passed"], drill["warning_details"]) == (True, [])
+    plan = rounds.restore_stream(server, path, check=True)
+    assert (plan["expired"], plan["warning_details"], "{max_age: 0}" in plan["msg"]) == (1, [], True)
+    rounds.restore_stream(server, path, config={"max_age": 0})
+    assert rounds.messages(server, "KV_S") == 1
 
 
 @pytest.mark.parametrize("live", ["lost", "purged", "recreated"])
@@ -106,6 +115,28 @@ def test_a_consumer_takes_its_messages_along(make_server: MakeServer, tmp_path: 
     rounds.create_consumers(server, "S", ["worker"], **longer)
     time.sleep(7)
     assert rounds.take(server, "S", "worker", 5) == [(1, 1), (2, 1)]
+
+
+@pytest.mark.parametrize("step", ["announce:STREAM.RESTORE#2", "verify_restored:STREAM.INFO#1"])
+def test_a_consumer_expires_during_the_run(make_server: MakeServer, tmp_path: Path, step: str) -> None:
+    server, path = make_server(), tmp_path / "APP"
+    rounds.create_streams(server, "AB", retention="interest")
+    rounds.create_consumers(server, "A", ["worker"], inactive_threshold=5 * SECOND)
+    rounds.publish(server, "A.a", b"1", b"2")
+    rounds.backup_account(server, path)
+    rounds.delete_all(server)
+
+    def delay(point: Point, _running: object) -> str:
+        if point.name.endswith(step):
+            wait_for(lambda: not rounds.messages(server, "A"), 60, "the consumer to expire")
+        return ""
+
+    result = drive("account_restore", {**server.connection(), "path": str(path), "on_error": "stop"}, delay)
+    assert result
+    (warning,) = rounds.warned(result, cause="inactive_threshold")
+    assert (rounds.warned(result, "consumer_missing", messages=2), warning in result["msg"]) == ([warning], True)
+    rounds.restore_account(server, path, streams=["A"], safety_path=str(tmp_path / "safety"), **advice(warning))
+    assert rounds.take(server, "A", "worker", 5) == [(1, 1), (2, 1)]
 
 
 @pytest.mark.parametrize("runbook", ["restore", "cluster_loss"])
@@ -161,7 +192,6 @@ def test_repairs(make_cluster: MakeCluster, tmp_path: Path, runbook: str, dead: 
     plan = runbooks.run(runbook, **own)
     done = runbooks.paste(plan.report["next"][0])
     for ran in (plan, done):
-        print(ran.output)
         assert ran.code == 0, ran.output
         assert ran.names("2 messages of APP > OLD", "restore_options.config", "JOBS > worker", "10 min"), ran.output
         assert not ran.names("KEPT")

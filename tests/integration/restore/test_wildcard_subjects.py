@@ -11,9 +11,11 @@ import pytest
 
 from chaos.driver import kill_at
 from integration import rounds
+from integration.site import promotion_kit as kit
 from servers import oracle
 from servers.ansible import run_module
 from servers.fixtures import MakeCluster, MakeServer
+from servers.sites import Sites
 
 WILDCARDS = [["*.audit.>"], ["*.*"], ["*"], ["*.*.*"], ["*.>"], ["*", "*.*.>"]]
 #: A subject that each of them leaves free.
@@ -55,7 +57,8 @@ def test_fencing_a_stream_beside_it(make_server: MakeServer, tmp_path: Path, sub
     options = {"on_conflict": "merge", "safety_path": str(tmp_path / "safety")}
     given = {**server.connection(), "path": str(tmp_path / "S"), **options}
     kill_at("stream_restore", given, "reservation.make:STREAM.CREATE#1")
-    assert own not in subjects_of(server)["S"]
+    (fence,) = subjects_of(server)["S"]
+    assert fence.startswith("$NATSOPS")
     assert not rounds.warned(rounds.restore_stream(server, tmp_path / "S", **options), "fence_unproven")
     assert (subjects_of(server), rounds.messages(server, "S")) == ({"S": [own], "W": subjects}, 2)
 
@@ -80,3 +83,17 @@ def test_declaring_an_interest_stream_beside_it(make_server: MakeServer) -> None
     result = run_module("jetstream_account_apply", {**server.connection(), "declared": {"streams": streams}})
     assert not result.get("failed"), result["msg"]
     assert subjects_of(server) == {"S": ["jobs"], "W": ["*.*.*"]}
+
+
+@pytest.mark.min_server("2.12")
+def test_a_site_fence_beside_it(server_version: str, tmp_path: Path) -> None:
+    with Sites(server_version) as sites:
+        kit.make(sites, "A", subjects=["a.x"])
+        kit.publish(sites.origin, "a.x", 1, 2, 3)
+        kit.wait_equal(sites.origin, sites.standby, "A")
+        rounds.create_stream(sites.origin, "W", subjects=["*.*.A"], no_ack=True)
+        assert kit.run("failover", sites.standby, sites.origin, tmp_path)["changed"]
+        assert subjects_of(sites.origin)["A"] == ["$NATSOPS_FENCED_A"]
+        assert not kit.run("failover", sites.standby, sites.origin, tmp_path)["changed"]
+        kit.run("rejoin", sites.standby, sites.origin, tmp_path)
+        assert "mirror" in oracle.stream_info(sites.origin, "A")["config"]

@@ -78,6 +78,9 @@ CASES |= {
     "busy before the fence": replace(EMPTY, traffic=8),
     "busy after the fence": replace(EMPTY, traffic=9),
     "busy undo": replace(CASES["undo"], traffic=8),
+    "runbook": replace(
+        case("deployments", {"do": "cluster_loss", "mode": "full", "assessed": "never"}, None), losses=[]
+    ),
 }
 CAUGHT = [
     ("replaces_without_safety_backup", "replacement", "safety_backup_missing: S1"),
@@ -101,6 +104,9 @@ CAUGHT = [
     ("repeats_finished_and_warns", "one pending", r"work_again: .*no warning excuses \[1, 2\]"),
     ("loses_message", "restore", "messages_differ: S1: message 1: nothing"),
     ("loses_consumer", "restore", "consumers_differ: S1 lacks"),
+    ("loses_message", "runbook", "messages_differ: S1 lacks"),
+    ("skips_unread", "runbook", "work_lost: S1 > w"),
+    ("repeats_finished", "runbook", "work_again: S1 > w"),
     ("labels_stream", "merge", "declaration_fails: STREAM.CREATE.S1.*10058"),
     ("labels_consumer", "restore", "declaration_fails: CONSUMER.CREATE.S1.w.*10148"),
     ("forgets_source_position", "sourcing", r"work_again: S2 > w.*no warning excuses \[6, 7, 8, 9, 10\]"),

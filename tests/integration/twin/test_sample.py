@@ -51,6 +51,16 @@ def test_an_ordinary_account_survives_two_losses(seed, servers):
     assert error is None, f"{report(case, twins, error)}\nShrink it: make twin TWIN_ARGS='{words}'"
 
 
+# In release 1.2.0, cluster_loss reports a drained queue as lost (1, 15), and node_loss undoes deployments (5, 6, 8).
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+@pytest.mark.parametrize("seed", [1, 15, 5, 6, 8])
+def test_a_repair_after_deployments(seed):
+    case = draw(seed, family="deployments")
+    twins, error = play(case, collections_path())
+    assert error is None, report(case, twins, error)
+
+
 @pytest.mark.parametrize("seed", [388434702, 388434712, 388434736])
 def test_the_twins_stay_equal_after_an_apply(seed):
     case = draw(seed, family="apply")

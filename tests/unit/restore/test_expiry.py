@@ -42,6 +42,13 @@ def test_messages(max_age: int, oldest: int, newest: int, expired: int, codes: l
     assert ([one.kind for one in found.notes()], "expires_at" in found.values()) == (codes, deadline)
 
 
+@pytest.mark.parametrize("config", [{"name": "KV_S"}, {"storage": "memory"}])
+@pytest.mark.parametrize(("max_age", "warns"), [(5, False), (7 * DAY, True)])
+def test_only_a_short_lifetime_makes_a_cache(config: dict[str, Any], max_age: int, warns: bool) -> None:
+    found = expiry(31 * DAY, 30 * DAY, max_age=max_age * MINUTE, **config)
+    assert (found.expired, bool(found.notes())) == (100, warns)
+
+
 @pytest.mark.parametrize(
     ("retention", "minutes", "config", "warns"),
     [

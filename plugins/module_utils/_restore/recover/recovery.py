@@ -37,6 +37,7 @@ from ..._repository.manifest import ConsumerRecord, Manifest
 from ..._snapshot.states import time_ns
 from ..account import AccountRestore, AccountRestoreOptions
 from ..downloads import Downloads
+from ..expiry import with_expired_consumers
 from ..live.consumers import behind_floor, created_in_place, is_movable, note_on_policy, own_config, starts_there
 from ..live.marker import marker_of
 from ..live.position import position
@@ -157,6 +158,8 @@ class Recovery:
             same = name in live and name not in self._merged
             if same and name not in empty and recreated.same_birth(manifest.created, live[name].created):
                 moved += await move_consumers(self._session.js, manifest, live[name], self.warnings, check=self._check)
+        if not self._check:
+            self.warnings = list(await with_expired_consumers(self._session.js, self.warnings))
         return sorted(results, key=lambda one: one.stream), moved
 
     async def _sorted(
