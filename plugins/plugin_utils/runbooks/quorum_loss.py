@@ -555,7 +555,9 @@ def conclude(facts: Facts) -> Draft:
     if report.get("outcome") in ("done", "nothing_to_do") and (why := _left_out(facts)):
         report.update({"failure": why, "acted": True, "next": [commands.run("assess", {})]})
     streams = ran(facts.get("cluster")).get("streams") or ()
-    surviving = {(one["account"], one["stream"]) for one in streams if any(each["present"] for each in one["replicas"])}
+    surviving = {
+        (one["account"], one["stream"]) for one in streams if any(each.get("present") for each in one["replicas"])
+    }
     expiry.add_to_report(facts, report, lambda key: key not in surviving)
     told = ["stream_no_leader", "stream_sourcing_stalled", *([] if action == "none" else ["stream_missing_replicas"])]
     comparison.add_to_report(facts, report, again, about=dead, told=told)

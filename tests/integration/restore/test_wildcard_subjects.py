@@ -95,5 +95,9 @@ def test_a_site_fence_beside_it(server_version: str, tmp_path: Path) -> None:
         assert kit.run("failover", sites.standby, sites.origin, tmp_path)["changed"]
         assert subjects_of(sites.origin)["A"] == ["$NATSOPS_FENCED_A"]
         assert not kit.run("failover", sites.standby, sites.origin, tmp_path)["changed"]
+        # A standby needs a KV bucket, and servers allow none beside this wildcard.
+        refused = run_module("jetstream_site_rejoin", kit.arguments(sites.standby, sites.origin, tmp_path))
+        assert (refused["error"], rounds.messages(sites.origin, "A")) == ("subject_overlap", 3)
+        rounds.delete(sites.origin, ["W"])
         kit.run("rejoin", sites.standby, sites.origin, tmp_path)
         assert "mirror" in oracle.stream_info(sites.origin, "A")["config"]

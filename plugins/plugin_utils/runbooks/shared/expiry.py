@@ -39,5 +39,6 @@ def add_to_report(facts: loss.LossFacts, report: Draft, restores: t.Callable[[lo
         if step["step"] == "restore" and (effect := expiry_effect(named.get(step["object"], {}))):
             step["effect"] = (step.get("effect") or "restored from backup") + effect
     for entry in report["results"]:
-        entry["detail"] += expiry_effect(named.get(entry["object"], {})) if entry["step"] == "restore" else ""
+        if entry["step"] == "restore":
+            entry["detail"] += expiry_effect(named.get(entry["object"], {}))
     verdict.append(report, expiry_summary(named, details(report["warnings"])))
