@@ -322,6 +322,11 @@ backups:
       description: Consumer names. For a backup without a manifest, this requires at least O(verify=quick).
       type: list
       elements: str
+    durable_consumers:
+      description: Configurations of the durable consumers, by name.
+      returned: with O(set), O(before) or O(newest_only)
+      type: dict
+      version_added: 1.3.0
     archive_size:
       description: Size of the snapshot file, in bytes.
       type: int

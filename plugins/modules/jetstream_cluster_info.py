@@ -138,6 +138,7 @@ findings:
           V(stream_quorum_at_edge), V(stream_quorum_lost), V(stream_recreated), V(stream_replica_absent),
           V(stream_replica_behind), V(stream_reset), V(stream_single_copy), V(streams_not_listed) and
           V(restore_unfinished).
+        - V(account_usage_stale) means that servers still count the data of a removed server toward an account's limit.
         - Mirror and sourcing stream codes are V(stream_origin_unreachable) and V(stream_sourcing_stalled).
         - Consumer codes are V(consumer_ahead_of_stream), V(consumer_ghost_peer), V(consumer_missing),
           V(consumer_missing_replicas), V(consumer_moving), V(consumer_no_leader), V(consumer_only_on_dead_server),
@@ -231,6 +232,7 @@ streams:
     - All streams that have a live replica. Each has C(leader), C(live_replicas), C(needed) (the quorum), C(has_quorum),
       C(whole) (fully replicated), C(consumers) and its replicas. Each replica reports its own C(last_seq) and
       C(messages).
+    - With the system account, each stream and durable consumer also has its C(config) and C(created).
     - C(merged_at) is the time at which a backup was merged into the stream. It requires that backup's repository in
       O(backups) or O(place).
   returned: success

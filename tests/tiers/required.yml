@@ -97,6 +97,7 @@ quick:
   - integration/restore/test_deferred_digest.py::test_a_live_stream_is_not_touched[merge-purge]
 
 ci:
+  - integration/cluster/test_changed_since_backup.py::test_every_kind_of_change_is_kept[recreates]
   - integration/archive/test_recovery_window.py::test_a_nightly_prune_keeps_the_continuous_history_of_the_window[store]
   - integration/archive/test_recovery_window.py::test_new_chains_and_nightly_backups_leave_no_gap[directory]
   - integration/archive/test_recovery_window.py::test_the_report_and_the_metrics_show_the_window_and_its_gaps[store]

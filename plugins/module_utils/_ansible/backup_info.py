@@ -97,7 +97,10 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     found = Selection(params, query, lambda given: local_backups(given, query))
     try:
         backups = found.backups()
-        rows = _rows(check_backups(backups, level, share, stop=stop), backups, with_expiry=params["newest_only"])
+        one_set = bool(query.set or query.before or params["newest_only"])
+        rows = _rows(
+            check_backups(backups, level, share, stop=stop), backups, one_set=one_set, with_expiry=params["newest_only"]
+        )
     finally:
         found.flush()
     # What the command line leaves for a stream in memory is passed over, unless it is all there is.
@@ -145,7 +148,9 @@ def no_backups(path: str) -> PathError:
     return wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "a stream or account backup")
 
 
-def _rows(looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReader], *, with_expiry: bool) -> list[_Row]:
+def _rows(
+    looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReader], *, one_set: bool, with_expiry: bool
+) -> list[_Row]:
     """An entry for each backup. Little else is kept: 10,000 manifests take 100 MiB."""
     rows = []
     for one in looked:
@@ -156,6 +161,9 @@ def _rows(looked: t.Iterable[CheckResult], readers: t.Mapping[str, BackupReader]
             **membership(one.backup.path, readers[one.backup.path].known),
             **(_expiry(one.backup) if with_expiry and one.backup.valid and one.backup.stream else {}),
         }
+        if one_set:
+            durable = (each for each in one.backup.consumers if each.config.get("durable_name"))
+            entry["durable_consumers"] = {each.name: each.config for each in durable if not each.config.get("sourcing")}
         passed = one.backup if one.backup.stream else with_empty_warning(one.backup)
         manifest = one.backup.manifest if one.backup.valid else None
         times = manifest and dataclasses.replace(manifest, files=(), consumers=(), deleted=None)

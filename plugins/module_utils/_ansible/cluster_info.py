@@ -17,7 +17,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from .._base.notes import Note
 from .._base.text import count, listing
-from .._cluster.findings import copies, sourcing, strays
+from .._cluster.findings import copies, sourcing, strays, usage
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
 from .._cluster.findings.health import Held, by_item, find, on_silent_servers, unasked_accounts, without_server
 from .._cluster.findings.losses import Accepted, Earlier, find_losses
@@ -31,6 +31,7 @@ from .._nats.api import JetStream
 from .._nats.connection import Connection
 from .._nats.errors import OptionsError
 from .._nats.listing import with_consumers
+from .._nats.offline import ephemeral_among
 from .._nats.system import NotSystemAccountError
 from .._repository.local import merge_log
 from .._snapshot.states import Key, State, time_ns
@@ -87,6 +88,7 @@ async def info(context: Context) -> Outcome:
         differences = await copies.confirmed(watch, picture, params["sample_interval"])
         astray = await _strays(context, watch, picture, params["sample_interval"])
         of_origins = await sourcing.findings(watch, picture, params["sample_interval"])
+        of_usage = await usage.findings(watch, picture, params["sample_interval"])
         known = newest_known(context, place)
         held = await _held_by(context, picture, known, without_jetstream(picture))
         nowhere, unlisted, silent = await streams_without_copy(context, watch, picture)
@@ -97,7 +99,7 @@ async def info(context: Context) -> Outcome:
     differences = [one for one in differences if all(one.stream.label != other.stream.label for other in astray)]
     of_copies = (*strays.findings(picture, astray), *copies.findings(picture, differences))
     of_accounts = (*on_silent_servers(picture, held), *unasked_accounts(picture, held, silent))
-    found = find(picture, (*of_copies, *of_origins, *losses_found, *of_accounts))
+    found = find(picture, (*of_copies, *of_origins, *of_usage, *losses_found, *of_accounts))
     values = {
         "schema": SCHEMA,
         "scope": "cluster",
@@ -252,7 +254,8 @@ async def _of_account(
             findings.extend(_signs("stream", f"{account} > {view.name}", view))
             for one in view.consumers:
                 findings.extend(_signs("consumer", f"{account} > {view.name} > {one.name}", one))
-        findings.extend(_finding("consumer", f"{account} > {view.name} > {name}") for name in consumers.missing)
+        durable = sorted({*consumers.missing}.difference(*await ephemeral_among(api, view.name, consumers.missing)))
+        findings.extend(_finding("consumer", f"{account} > {view.name} > {name}") for name in durable)
     findings.extend(_finding("stream", f"{account} > {name}") for name in listed.missing)
     elsewhere = {(account, name) for name in (*listed.missing, *listed.offline)}
     known, live = newest_known(context, place), [of_live(view) for view in views]

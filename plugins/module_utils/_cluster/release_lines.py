@@ -51,6 +51,11 @@ def removal_pause(line: Line) -> float:
     return 12.0 if line.version < (2, 11, 0) else 0.0
 
 
+def keeps_removed_usage(line: Line) -> bool:
+    """Until it restarts, a server still counts the last usage that a removed peer reported."""
+    return line.version < (2, 14, 10)
+
+
 def shows_membership_changes(line: Line) -> bool:
     """RAFTZ shows that a peer is being added. Before 2.12, this flag means something else.
 

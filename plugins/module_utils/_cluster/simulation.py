@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from .._base.text import count
+from .._nats.answers import peer_id
 from .changes.plan import some_of
 from .errors import UnknownServerError
 from .picture.holdings import moment
@@ -66,7 +67,7 @@ def select(picture: Picture, selectors: t.Iterable[str]) -> frozenset[str]:
             tag = selector[4:].lower()
             hits = {s.peer for s in picture.servers if tag in {one.lower() for one in s.tags}}
         else:
-            hits = {s.peer for s in picture.servers if selector in (s.name, s.peer)}
+            hits = {s.peer for s in picture.servers if selector in (s.name, s.peer) or peer_id(selector) == s.peer}
         if not hits:
             tags = sorted({tag for server in picture.servers for tag in server.tags})
             raise UnknownServerError(
@@ -79,6 +80,8 @@ def select(picture: Picture, selectors: t.Iterable[str]) -> frozenset[str]:
 
 def _effect(picture: Picture, stream: Stream, item: Stream | Consumer, lost: frozenset[str], meta_ok: bool) -> Effect:
     verdict = fate(item.group, lost)
+    if verdict == LOSES_DATA and isinstance(item, Consumer) and not item.durable:
+        return Effect(item, SURVIVES, why="it is ephemeral, so its client recreates it")
     if verdict == SURVIVES and not item.group.has_quorum:
         left = any(replica.alive for replica in item.group.replicas)
         return Effect(item, LOSES_QUORUM if left else LOSES_DATA, why="it has already lost quorum")
@@ -107,8 +110,8 @@ def _unproven(picture: Picture, lost: frozenset[str], holdings: t.Mapping[str, I
         if server.peer not in lost or not server.member or lists_its_streams(picture, server.peer):
             continue
         inventory = holdings.get(server.label)
-        if inventory and inventory.unseen:
-            alone = some_of(one.label for one in inventory.unseen)
+        if inventory and (labels := [one.label for one in inventory.unseen if not one.ephemeral]):
+            alone = some_of(labels)
             yield f"{server.label} returned no stream list. It has the only known replica of {alone}."
         elif inventory is None or inventory.unknown:
             yield f"{server.label} returned no stream list. Cannot determine which streams are stored only there."

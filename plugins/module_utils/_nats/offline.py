@@ -9,9 +9,35 @@ A list response has an entry without a state for each of them, and also names it
 
 from __future__ import annotations
 
+import contextlib
+import re
+import typing as t
+
 from .api import LIST_TIMEOUT, JetStream
+from .errors import NatsError
 from .model import ConsumerInfo, Json, StreamInfo
 from .pages import read_pages
+from .subjects import may_publish
+
+# Servers and clients name ephemeral consumers with a hash of 8 characters, or with a NUID and perhaps a serial number.
+_GENERATED = re.compile(r"(?:\w+_(?=[^_]{22}))?([A-Za-z0-9]{22}|[A-Za-z0-9]{8})(?:_\d+)?")
+_WORDS = re.compile(r"(?:[A-Z]?[a-z]{3,}(?:[A-Z][a-z]{3,})*|[A-Z]+)(?:[vV]?\d+)?")
+
+
+def is_generated(name: str) -> bool:
+    """Whether a consumer name looks generated, and not like words."""
+    found = _GENERATED.fullmatch(name)
+    return found is not None and not _WORDS.fullmatch(found[1])
+
+
+async def ephemeral_among(js: JetStream, stream: str, names: t.Collection[str]) -> tuple[set[str], set[str]]:
+    """Of these consumers without a live replica: the ephemeral ones, and those of which only the name suggests that."""
+    listed: list[ConsumerInfo] = []
+    if names and may_publish(js.permissions, f"{js.prefix}.CONSUMER.LIST.{stream}"):
+        with contextlib.suppress(NatsError):
+            listed, _silent = await assigned_consumers(js, stream)
+    ephemeral = {one.name for one in listed if one.name in names and not one.durable}
+    return ephemeral, set(filter(is_generated, {*names} - {one.name for one in listed}))
 
 
 async def assigned_stream(js: JetStream, name: str) -> StreamInfo | None:

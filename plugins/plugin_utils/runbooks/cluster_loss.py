@@ -6,22 +6,17 @@
 
 from __future__ import annotations
 
-import base64
-import contextlib
-import json
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import decoded, why
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note, details, located
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of, is_transient
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import not_json, too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, Loss, Warnings, sentence_of
-from .shared import cluster, comparison, drafts, files, records, restoring
+from .shared import cluster, comparison, drafts, restoring, saved_state
 from .shared.facts import RestoreRun, Source
 from .shared.modules import CLUSTER_INFO, Ask, has_failed, ran
 from .shared.repository import time_span
@@ -46,21 +41,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     restoring.add_request(ask, own, facts)
     restoring.add_stored(ask, own, facts)
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "confirm": own["confirm"]})
-    picture = comparison.picture_path(own)
-    read = files.read(ask, picture)
-    try:
-        facts["picture"] = json.loads(decoded(base64.b64decode(read.get("content") or "e30="), picture))
-    except (OSError, ValueError) as exc:
-        cause = not_json(exc) if isinstance(exc, json.JSONDecodeError) else why(exc)
-        raise InputError(
-            f"The saved cluster state {picture} is damaged ({cause}). Move the file away, and rerun the runbook."
-        ) from exc
-    if newer := too_new(facts["picture"], picture, "schema"):
-        raise InputError(newer)
-    with contextlib.suppress(InputError):  # the comparison after the restore reports it
-        stored = records.read(ask, own)
-        if (stored.get("taken") or 0) > (facts["picture"].get("taken") or 0):
-            facts["picture"] = t.cast("Picture", stored)
+    facts["picture"] = saved_state.read(ask, own)
     facts["cluster"] = ask(CLUSTER_INFO, {"given_up": own["given_up"]})
     # An empty value would hide the environment variable of the module.
     options = {"safety_path": own["safety_path"]} if own.get("safety_path") else {}
@@ -111,6 +92,7 @@ def decide(facts: Facts) -> RestoreDecision:
         Note("stream_skipped", f"{one} cannot be restored: {reason}", cause="not_restorable", **located(one))
         for one, reason in failures
     )
+    warnings += saved_state.reverted(facts, facts.get("picture") or {})
     confirmed = cluster.check_confirmation("cluster_loss_confirm", facts.get("confirm"), name)
     return {**decision, "plan": plan, "confirmed": confirmed}
 
@@ -311,6 +293,8 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
             found.append({**entry, "reason": "no backup; listed in the saved cluster state"})
             continue
         missing = int(one.get("last_seq") or 0) - int(now["last_seq"])
+        # What a queue had already delivered, or a limit had removed, is no loss.
+        missing = min(missing, one.get("messages", missing))
         if missing > 0:
             since = backup.get("current_at") or backup.get("started_at") if backup and not alive else None
             where = "missing from the end of the live stream" if alive else "published after the backup"

@@ -25,6 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import
 
 from .action import RunbookAction
 from .report import Json, sentence_of
+from .shared.cluster import matching
 from .shared.hosts import HostError, UnreachableError
 from .shared.modules import COMMAND, Host
 
@@ -45,7 +46,7 @@ class HostsAction(RunbookAction):
 
         @functools.cache
         def find(server: str) -> Host | None:
-            names = by_server().get(server, [])
+            names = by_server().get(matching(server, by_server()), [])
             if len(names) > 1:
                 raise InputError(
                     f"Nothing was changed: several inventory hosts match server {server}: {', '.join(names)}. Correct "

@@ -19,6 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
     listing,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from .report import Draft, Json, ResultEntry, Step, Warnings
 from .shared import cluster, comparison, drafts, expiry, fence, loss, pods, records
@@ -107,6 +108,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     sources = {"accounts": own["accounts"], "last_picture": picture, **store_options(own)}
     if isinstance(supervisor, StatefulSet):
         facts["kubernetes"] = supervisor.look()
+        server = facts["server"] = cluster.matching(server, facts["kubernetes"]["servers"]) or server
         pods.need_pods(facts["kubernetes"], [server], claims=lost)
     else:
         facts["removal"] = ask(PEER_REMOVE, {"peer": server, **sources, "accept_data_loss": True}, check=True)
@@ -128,7 +130,8 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if _holdings(facts):
         facts["backups"] = stored_backups(ask, own)
     if state == "removed":
-        facts["earlier"] = records.has_repair(ask, own, "node_loss", server, f'.*"server": "{re.escape(str(server))}"')
+        pattern = f'.*"(server|peer)": "({re.escape(str(server))}|{peer_id(str(server))})"'
+        facts["earlier"] = records.has_repair(ask, own, "node_loss", server, pattern)
     decision = decide(facts)
     if isinstance(supervisor, StatefulSet):
         if decision["action"] == "replace":
@@ -152,16 +155,28 @@ def _state(facts: Facts) -> t.Literal["dead", "back", "removed", "refused"]:
     return "dead" if facts["removal"].get("needed") else "removed"
 
 
+def _member(facts: Facts) -> str:
+    """The server as the meta group lists it; empty if it is no member."""
+    return cluster.matching(facts["server"], cluster.members(facts["cluster"]))
+
+
 def _evacuates(facts: Facts) -> bool:
     """Whether the replicas of the dead server can move while it stays a member."""
-    return "evacuation" in facts and cluster.oldest_version(facts["cluster"]) >= (2, 15)
+    if "evacuation" not in facts or cluster.oldest_version(facts["cluster"]) < (2, 15):
+        return False
+    # An ephemeral consumer would block the move of its stream forever. If nothing else is at stake, a removal is safe.
+    at_stake = _holdings(facts) or cluster.unlisted_accounts(facts["cluster"]) or _only_pictured(facts, facts["server"])
+    return bool(at_stake or has_failed(facts["evacuation"]) or not facts["removal"].get("lost"))
 
 
 def _holdings(facts: Facts) -> list[Holding]:
-    """What only the server has."""
+    """What only the server has. Clients recreate ephemeral consumers."""
     if "removal" in facts:
-        return facts["removal"].get("lost") or []
-    return [one for one in facts["cluster"].get("only_on_dead") or () if facts["server"] in one["servers"]]
+        found = facts["removal"].get("lost") or []
+    else:
+        alone = facts["cluster"].get("only_on_dead") or ()
+        found = [one for one in alone if cluster.matching(facts["server"], one["servers"])]
+    return [one for one in found if not one.get("ephemeral")]
 
 
 def decide(facts: Facts) -> Decision:
@@ -173,11 +188,12 @@ def decide(facts: Facts) -> Decision:
     """
     picture, removal, server = facts["cluster"], ran(facts.get("removal")), str(facts["server"])
     state, held = _state(facts), _holdings(facts)
+    confirm = cluster.matching(facts.get("confirm") or "", [server]) or facts.get("confirm")
     decision: Decision = {
         "action": "none",
         "server": server,
         "evidence": _evidence(facts),
-        "confirmed": cluster.check_confirmation("node_loss_confirm_dead", facts.get("confirm"), server),
+        "confirmed": cluster.check_confirmation("node_loss_confirm_dead", confirm, server),
         "warnings": [],
         "plan": [],
         "held": [] if state == "back" else _still_there(held, picture),
@@ -195,6 +211,7 @@ def decide(facts: Facts) -> Decision:
             raise InputError(_not_removable(removal, picture, server))
     else:
         decision["warnings"] += _only_pictured(facts, server)
+        decision["warnings"] += [one for one in removal.get("warning_details") or () if one["cause"] == "ephemeral"]
         if _evacuates(facts):
             _plan_evacuation(decision, facts, server)
         elif facts["disk"] == "lost" or not (decision["stays"] or _alone(decision, facts)):
@@ -216,7 +233,7 @@ def _evidence(facts: Facts) -> list[str]:
     cluster.need_picture(picture)
     cluster.need_quorum(picture, removal)
     if seen:
-        one_of(server, cluster.members(picture), "node_loss_server")
+        one_of(_member(facts) or server, cluster.members(picture), "node_loss_server")
         if _state(facts) == "back" and cluster.server_of(picture, server).get("jetstream") is False:
             raise InputError(_jetstream_off(seen, server))
     return [*found, str(removal.get("arithmetic") or cluster.arithmetic(picture))]
@@ -353,6 +370,8 @@ def _plan_without_disk(decision: Decision, facts: Facts, first: list[Step], step
             effect = "position restored from backup"
             if one["consumer"] not in known:
                 effect = "NO BACKUP: position is reset, all messages are redelivered"
+                if one.get("source") == "last_picture":
+                    effect += " unless the saved cluster state has its position"
             plan.append(
                 {"step": "consumer", "object": one["name"], "reason": f"stored only on {server}", "effect": effect}
             )
@@ -566,7 +585,11 @@ def _need_planned_losses(runner: Runner) -> None:
     server = runner.decision["server"]
     options = {"accounts": runner.own["accounts"], "given_up": runner.own["given_up"], "sample_interval": 0}
     now = checked(runner.ask(CLUSTER_INFO, options))
-    held = [one for one in now.get("only_on_dead") or () if server in one["servers"] and not one.get("consumer")]
+    held = [
+        one
+        for one in now.get("only_on_dead") or ()
+        if cluster.matching(server, one["servers"]) and not one.get("consumer")
+    ]
     if others := [one["name"] for one in held if one["name"] not in runner.decision["accepted"]]:
         raise InputError(
             f"Did not delete the PVC of {server}: it may contain the last replica of {listing(others)}. The confirmed "
@@ -602,10 +625,12 @@ def conclude(facts: Facts) -> Draft:
     again = {"node_loss_server": server, **({"node_loss_disk": disk} if disk and disk != "unknown" else {})}
     results = _results(facts, server)
     report = drafts.of_recovery("node_loss", facts, again, results, server=server, disk=disk, action=action)
-    if ran(facts.get("removed")).get("server") or action == "restore" or (action == "replace" and recovered):
+    report["details"]["peer"] = cluster.server_of(ran(facts.get("cluster")), server).get("peer")
+    if "server" in ran(facts.get("removed")) or action == "restore" or (action == "replace" and recovered):
         repository, older = str(facts.get("repository") or ""), only_older(facts)
-        # A stream with a backup in the newest set is whole if the recovery does not name it: a mirror fills itself.
-        known = newest_backups(facts).keys() if recovered else set()
+        # A mirror or a stream that only sources fills itself again, so the recovery need not name it.
+        stored = newest_backups(facts) if recovered else {}
+        known = {key for key, one in stored.items() if not one.get("config", {}).get("subjects")}
         whole = known - older.keys() - loss.by_stream(recovered).keys()
         held = [
             one
@@ -629,7 +654,7 @@ def _outcome(facts: Facts, report: Draft, again: Json) -> Draft:
     action, steps = decision["action"], count(len(report["plan"]), "step")
     if action == "none":
         idle: Draft = {"outcome": "nothing_to_do", "sentence": _nothing(facts, server)}
-        if not decision.get("stays") and server in cluster.members(facts["cluster"]):
+        if not decision.get("stays") and _member(facts):
             idle["next"] = _choices(facts)
         return idle
     if action == "choose":
@@ -659,7 +684,7 @@ def _nothing(facts: Facts, server: str) -> str:
         return f"{server} is running, and no backed-up stream is empty."
     if comparison.missing(facts) or comparison.is_down(facts):
         return f"This runbook has no remaining steps for {server}. {cluster.arithmetic(picture)}"
-    if server in cluster.members(picture):
+    if _member(facts):
         held = "all its data is replicated on other servers"
         return f"{server} remains in the meta group, and {held}. {cluster.arithmetic(picture)}"
     return f"{server} was already removed, and no stream needs a restore. {cluster.arithmetic(picture)}"
@@ -685,6 +710,9 @@ def _done(facts: Facts, server: str, action: str, report: Draft) -> Draft:
         health = "Recovery is incomplete."
     if action == "evacuate":
         if not cluster.server_of(after, server).get("alive"):
+            if facts["decision"].get("wait") is False and not short:
+                sentence = f"Moved all replicas off {server}, which remains in the meta group. {health}"
+                return {"sentence": sentence, "next": _choices(facts)}
             waits = listing(one["name"] for one in facts.get("decision", {}).get("held") or ())
             return {
                 "sentence": f"Timed out waiting for {server}, which remains in the meta group. "
@@ -692,12 +720,13 @@ def _done(facts: Facts, server: str, action: str, report: Draft) -> Draft:
                 f"{server}. Start it with its disk, and its streams move automatically.",
                 "next": [commands.run("node_loss", {"node_loss_server": server})],
             }
-        return {
-            "sentence": f"{server} is online again, and its streams moved to other servers without data loss. {health}"
-        }
+        nothing = "" if comparison.missing(facts) else " without data loss"
+        return {"sentence": f"{server} is online again, and its streams moved to other servers{nothing}. {health}"}
     lost, what = report.get("lost") or [], "Recovered" if facts["decision"].get("stays") else "Removed"
     if not lost:
-        nothing = "" if comparison.missing(facts) else " without data loss"
+        # Only a run that has seen the dead server's streams in every account knows that.
+        proven = action != "restore" and _state(facts) == "dead" and not _only_pictured(facts, server)
+        nothing = " without data loss" if proven and not comparison.missing(facts) else ""
         return {"sentence": f"{what} {server}{nothing}. {health}"}
     return {"sentence": f"{what} {server}. {health}{loss.describe(lost)}"}
 

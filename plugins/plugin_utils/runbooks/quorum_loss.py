@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
-from .shared import capacity, cluster, comparison, drafts, expiry, fence, loss, pods, routes, verdict
+from .shared import capacity, cluster, comparison, drafts, expiry, fence, loss, pods, routes, saved_state, verdict
 from .shared.facts import BaseDecision, Output, Preview
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -34,7 +34,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
-from .shared.repository import store_options, stored_backups
+from .shared.repository import newest_backups, store_options, stored_backups
 from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
 from .shared.statefulset import HOLD, WIPE, StatefulSet
@@ -133,11 +133,16 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if isinstance(supervisor, StatefulSet):
         facts["kubernetes"] = supervisor.look()
         supervisor.need_rights([*HOLD, *WIPE])
+    # The steps below compare names, so a peer ID gives way to a name that a server or the StatefulSet knows.
+    names = [one["name"] for one in picture.get("servers") or () if one["name"]]
+    names += facts["kubernetes"]["servers"] if "kubernetes" in facts else ()
+    facts["dead"] = [cluster.matching(one, names) or one for one in facts["dead"]]
+    facts["confirm"] = [cluster.matching(one, facts["dead"]) or one for one in facts["confirm"] or ()]
     # A server that an earlier run has started is not dead any more.
     back = {one["name"] for one in picture.get("servers") or () if one["alive"]}
-    off = [one for one in own["dead"] if one not in back]
+    off = [one for one in facts["dead"] if one not in back]
     facts["rescue_options"] = {
-        "confirmed_dead": off or own["dead"],
+        "confirmed_dead": off or facts["dead"],
         "last_picture": own["last_picture"] or None,
         "backups": [own["repository"]] if not login and path_exists(ask, own["repository"]) else [],
         "place": own["repository"] if place else None,
@@ -167,7 +172,21 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, check=True, last_picture=saved)
         for key, one in loss.by_stream(loss.recoveries(facts, "previews_held")).items():
             decision["plan"] += loss.kept_changes(key, one)
+    elif saved and not decision["led"]:
+        decision["plan"] += _saved_changes(ask, own, picture)
     return decision
+
+
+def _saved_changes(ask: Ask, own: Variables, picture: Picture) -> list[Step]:
+    """Without a meta leader, only the saved cluster state shows how the lost streams differ from their backups."""
+    try:
+        state = saved_state.read(ask, own)
+    except InputError:
+        return []  # The repair takes the changes from the meta group.
+    live = {(one["account"], one["stream"]) for one in picture.get("streams") or ()}
+    backups = newest_backups({"cluster": picture, "backups": stored_backups(ask, own)})
+    found = saved_state.changes_since({key: one for key, one in backups.items() if key not in live}, state)
+    return [step for key, changes in sorted(found.items()) for step in loss.kept_changes(key, {"changes": changes})]
 
 
 def decide(facts: Facts) -> Decision:
@@ -379,7 +398,7 @@ def _plan_restart(decision: Decision, facts: Facts, picture: Picture) -> None:
 def _with_leader(decision: Decision, facts: Facts, dead: list[str], members: list[str], silent: list[str]) -> Decision:
     """There is a leader: an earlier run elected one, or the quorum was never lost."""
     picture = ran(facts.get("cluster"))
-    left = [one for one in dead if one in silent or (_nameless(picture) and one not in members)]
+    left = [one for one in dead if cluster.matching(one, silent)]
     alive = [one for one in dead if one in members and one not in silent]
     meta = picture["meta"]
     lowered = meta.get("rescue") or meta["needed"] * 2 <= meta["size"]
@@ -466,14 +485,14 @@ def _admit(runner: Runner, server: str, *, last: bool) -> None:
     remedy = "Check the server log, and rerun the runbook."
     picture = runner.wait(lambda now: cluster.silent(now, server), runner.own["wait_leader"], remedy, streams=False)
     empty = set(cluster.members(picture)) - {*cluster.voters(picture), *cluster.dead_members(picture)}
-    if not empty - {server}:
+    if cluster.all_among(empty, [server]):
         if last:
             return
         # Its vote counts up to 2.11, or if it has its disk. Then there is a leader, and it learns the right size.
         picture, _why = runner.watch(_no_leader_or_size, _ELECTION, streams=False)
     if checked(picture) and routes.too_small(picture):
         for name in routes.too_small(picture):
-            if name in runner.decision["dead"] and runner.supervisor.can("stop", name):
+            if cluster.matching(name, runner.decision["dead"]) and runner.supervisor.can("stop", name):
                 runner.try_stop(name, picture)
         raise InputError(f"No further server was started. {routes.to_add(picture)}")
     # It must have the survivors' messages first, or it outvotes them together with the next one. After a rescue there

@@ -9,12 +9,13 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, Note, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
 
 from .report import Draft, Json
-from .shared import drafts, restoring, strays
+from .shared import drafts, restoring, saved_state, strays
 from .shared.facts import Source
 from .shared.modules import Ask, ran
 from .shared.repository import account_names, listed_name, sets_for_names
@@ -41,6 +42,8 @@ class Facts(RestoreFacts, total=False):
     replace_confirm: list[str]
     called: Backups
     saved_in: str
+    #: Warnings about changes since the backup.
+    reverted: list[Detail]
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
@@ -56,7 +59,13 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
         # An empty value would hide the environment variable of the module.
         options["safety_path"] = own["safety_path"]
     facts["saved_in"] = strays.place(own)
-    return restoring.preview(ask, own, facts, decide, {**options, **own["options"]})
+    decision = restoring.preview(ask, own, facts, decide, {**options, **own["options"]})
+    try:
+        facts["reverted"] = saved_state.reverted(facts, saved_state.read(ask, own)) if decision["plan"] else []
+    except InputError as exc:
+        text = f"Cannot check for configuration changes since the backup. {exc}"
+        facts["reverted"] = details([Note("not_compared", text, cause="saved_state")])
+    return decision
 
 
 def decide(facts: Facts) -> RestoreDecision:
@@ -169,7 +178,7 @@ def conclude(facts: Facts) -> Draft:
     check, again = bool(facts.get("check_mode")), restoring.chosen_variables(facts, "restore")
     plan = decision.get("plan") or []
     report: Draft = {"verb": "restore", "plan": plan, "evidence": decision.get("evidence") or []}
-    report["warnings"] = restoring.warnings_of(runs) or decision.get("warnings") or []
+    report["warnings"] = [*(restoring.warnings_of(runs) or decision.get("warnings") or []), *facts.get("reverted", ())]
     report["results"] = restoring.results_of(runs)
     shown = runs or facts.get("previews") or []
     backups: list[SourceBackup] = []

@@ -23,7 +23,7 @@
   register: __node_loss_look
   until: >-
     __node_loss_look.fatal or __node_loss_look.servers | default([])
-    | selectattr('name', 'eq', __common_plan.decision.server) | selectattr('alive') | list | length > 0
+    | selectattr('peer', 'eq', __node_loss_evacuated.peer) | selectattr('alive') | list | length > 0
   retries: "{{ [__common_plan.seconds.wait_return | int // 5, 1] | max }}"
   delay: 5
   failed_when: __node_loss_look.fatal
@@ -38,4 +38,4 @@
   register: __node_loss_emptied
   when:
     - __node_loss_look.servers is defined
-    - __node_loss_look.servers | selectattr('name', 'eq', __common_plan.decision.server) | selectattr('alive') | list | length > 0
+    - __node_loss_look.servers | selectattr('peer', 'eq', __node_loss_evacuated.peer) | selectattr('alive') | list | length > 0

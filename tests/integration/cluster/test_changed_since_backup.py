@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 from nats.js.errors import NoStreamResponseError
 
+from chaos.driver import kill_at
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import Cluster, oracle, wait_for
@@ -83,7 +84,7 @@ class Application:
             self.ask(f"CONSUMER.CREATE.{stream}.{name}", {"stream_name": stream, "config": config, "action": "create"})
 
     def run(self, module: str, path: Path, **options: Any) -> Json:
-        result = kit.finish(kit.start(f"account_{module}", self.cluster, "app", path=str(path), **options), 600)
+        result = kit.run(f"account_{module}", self.cluster, "app", path=str(path), **options)
         assert not result.get("failed"), result["msg"]
         return result
 
@@ -222,3 +223,117 @@ def test_every_kind_of_change_is_kept(app: Application, tmp_path: Path, hold: st
     assert app.take("JOBS", "a") == [1, 3, 5, 6]
     wait_for(lambda: app.ask("STREAM.INFO.COPY")["state"]["messages"] == 4, 60, "the sourced message")
     assert app.run("recover", path)["changed"] is False
+
+
+@pytest.mark.parametrize(
+    "point",
+    [
+        "delete_if_there:STREAM.DELETE.answer#1",
+        "take_subjects:STREAM.UPDATE.answer#1",
+        "configuration.update:STREAM.UPDATE#1",
+        "apply_limits:STREAM.UPDATE#1",
+    ],
+)
+def test_a_killed_recovery_keeps_the_changes(app: Application, tmp_path: Path, point: str) -> None:
+    app.run("backup", tmp_path / "APP", sets=True)
+    deploy(app)
+    app.stream("EVENTS", max_msgs=4)
+    app.lose_server()
+    app.remove_server()
+    app.cluster.settle("EVENTS")
+    kill_at("account_recover", {**app.cluster.connection(), "path": str(tmp_path / "APP")}, point)
+    assert kit.warned(app.run("recover", tmp_path / "APP"), code="messages_gone", messages=1)
+    app.redeclare()
+    assert app.take("EVENTS", "billing") == [2, 3, 4, 5]
+
+
+def test_changes_apply_to_an_incremental_backup_of_a_stream_that_was_scaled_down(
+    app: Application, tmp_path: Path
+) -> None:
+    path = tmp_path / "APP"
+    app.consumer("EVENTS", "retired")
+    app.stream("EVENTS", num_replicas=3)
+    app.cluster.settle("EVENTS")
+    app.run("backup", path, sets=True)
+    app.take("EVENTS", "retired", 2)
+    app.run("backup", path, sets=True, mode="incremental")
+    app.delete("EVENTS", "retired")
+    app.stream("EVENTS", num_replicas=1, description="one replica")
+    wait_for(lambda: kit.server_of(app.cluster, "EVENTS") == ["n3"], 60, "only the leader's replica")
+    deploy(app)
+    app.lose_server()
+    assert [one["status"] for one in app.run("hold", path)["streams"]] == ["held"]
+    app.run("recover", path)
+    assert_deployed(app)
+
+
+def test_a_stream_that_fits_no_server_keeps_its_changes(app: Application, tmp_path: Path) -> None:
+    path, there = tmp_path / "APP", {"tags": ["only:n1"]}
+    app.run("backup", path)
+    deploy(app)
+    app.stream("EVENTS", placement={"tags": ["only:n3"]})
+    wait_for(lambda: kit.server_of(app.cluster, "EVENTS") == ["n3"], 60, "the placement")
+    app.lose_server()
+    assert [one["status"] for one in app.run("hold", path)["streams"]] == ["failed"]
+    app.remove_server()
+    app.run("recover", path, placement=there, wait_timeout=1)
+    app.streams["EVENTS"]["placement"] = there
+    assert_deployed(app)
+
+
+def test_a_recreated_stream_keeps_its_definition_and_gets_a_warning(app: Application, tmp_path: Path) -> None:
+    app.run("backup", tmp_path / "APP")
+    app.ask("STREAM.DELETE.EVENTS")
+    app.streams, app.consumers = {}, {}
+    app.stream("EVENTS", retention="workqueue")
+    app.consumer("EVENTS", "worker")
+    app.lose_server()
+    for module in ("hold", "recover"):
+        warned = kit.warned(app.run(module, tmp_path / "APP"), code="deleted_messages_back", last_seq=5)
+        assert bool(warned) == (app.cluster.setup.options.line >= (2, 12))
+    app.redeclare()
+    assert app.take("EVENTS", "worker") == [1, 2, 3, 4, 5]
+
+
+def test_a_new_consumer_of_a_surviving_stream_resumes_at_its_saved_position(app: Application, tmp_path: Path) -> None:
+    app.client.stream("LOG", 3)
+    app.publish(*["LOG.x"] * 5)
+    app.run("backup", tmp_path / "APP", streams=["LOG"])
+    app.consumer("LOG", "late", num_replicas=1)
+    app.take("LOG", "late", 3)
+    state, home = tmp_path / "state.json", app.cluster.node(app.ask("CONSUMER.INFO.LOG.late")["cluster"]["leader"])
+    state.write_text(json.dumps(kit.run("cluster_info", app.cluster, sample_interval=0)))
+    home.stop()
+    home.wipe()
+    app.cluster.start()
+    app.cluster.settle("LOG")
+    app.run("recover", tmp_path / "APP", last_picture=str(state))
+    assert app.take("LOG", "late") == [4, 5]
+
+
+@pytest.mark.min_server("2.15")
+def test_quorum_loss_keeps_a_deployment(app: Application, tmp_path: Path) -> None:
+    runbooks, dead = Runbooks(app.cluster, tmp_path), ["n2", "n3"]
+    assert runbooks.run("backup").code == 0
+    deploy(app)
+    runbooks.run("assess")
+    for name in dead:
+        app.cluster.node(name).kill()
+    done = runbooks.run("quorum_loss", quorum_loss_dead=["n2", "BXScrY9i"], quorum_loss_confirm_dead=dead)
+    assert done.code == 0, done.output
+    assert "consumer refunds" in json.dumps(done.report["plan"]), done.output
+    assert_deployed(app)
+
+
+def test_a_restore_reports_the_changes_that_it_reverts(app: Application, tmp_path: Path) -> None:
+    runbooks = Runbooks(app.cluster, tmp_path, jetstream_accounts=[{"name": "APP", **app.cluster.connection()}])
+    assert runbooks.run("backup").code == 0
+    deploy(app)
+    app.consumer("EVENTS", "billing", max_deliver=9)
+    runbooks.run("assess")
+    app.ask("STREAM.DELETE.EVENTS")
+    for verb in ("cluster_loss", "restore"):
+        done = runbooks.run(verb)
+        warning = kit.warned(done.report, cause="newer_than_backup", stream="EVENTS")
+        assert all(one in warning for one in ("refunds.>", "1000", "consumer refunds", "max_deliver")), done.output
+    assert app.ask("STREAM.INFO.EVENTS")["config"]["max_msgs"] == 100

@@ -2,6 +2,7 @@
 # For each word of the cluster side, the test of tests/integration that triggers it on real servers.
 findings:
   account_not_checked: test_verdicts.py::test_assess_names_what_it_could_not_check
+  account_usage_stale: test_node_loss_reports.py::test_usage_that_is_counted_twice_is_named_with_its_remedy
   api_requests_pending: test_words_rare.py::test_requests_that_wait
   clock_skew: test_words_through_each.py::test_the_clock_of_the_host_that_asks_is_wrong
   consumer_ahead_of_stream: test_words_rare.py::test_a_stream_that_went_back_and_a_consumer_that_did_not

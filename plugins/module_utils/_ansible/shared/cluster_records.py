@@ -13,17 +13,32 @@ import typing as t
 
 from ..._base import shapes as s
 from ..._base.paths import CLUSTER_RECORDS
+from ..._base.times import format_ns
 from ..._cluster.errors import LastPictureError
 from ..._cluster.picture.holdings import LastPicture
+from ..._nats.definition import Definition
 from ..._nats.model import Json
 from ..._repository import formats
 from ..._repository.remote.records import PrivateRecords
+from ..._snapshot.states import State
 from ..._store.place import StoreError
 from .places import keys, newest_set, store_at
 
 _STATE = ("state", "latest")
 _LOSSES, _REPAIRS = "accepted-losses", "repairs"
 _ACCEPTED = s.record({"given_up": s.listed(s.text)})
+
+
+def _summary_of(stream: State, definition: Definition | None) -> Json:
+    """The parts of a stream's entry in the saved cluster state that runbooks compare with backups."""
+    found = {name: getattr(stream, name) for name in ("account", "stream", "messages", "last_seq")}
+    if definition is None:
+        return found
+    consumers = [
+        {"consumer": name, "config": one.config, "created": format_ns(one.created)}
+        for name, one in definition.consumers.items()
+    ]
+    return {**found, "config": definition.config, "created": format_ns(definition.created), "consumers": consumers}
 
 
 class ClusterRecords:
@@ -64,8 +79,7 @@ class ClusterRecords:
         except LastPictureError:
             taken = 0.0  # The module that uses it reports why.
         given_up = [label for labels in self._losses().values() for label in labels]
-        fields = ("account", "stream", "messages", "last_seq")
-        streams = [{name: getattr(one, name) for name in fields} for one in (state.states if state else ())]
+        streams = [_summary_of(one, state.definitions.get(one.key)) for one in state.states] if state else []
         return {
             "taken": taken,
             "streams": streams,

@@ -482,6 +482,8 @@ def _state(picture: Picture, label: str) -> str:
 def on_silent_servers(picture: Picture, held: Held) -> t.Iterator[Finding]:
     """What only these servers have, and the accounts for which this is not known."""
     for one, servers in by_item(held):
+        if one.ephemeral:
+            continue  # its client recreates it
         names = " or ".join(servers)
         where = " or ".join(f"{label} ({_state(picture, label)})" for label in servers)
         detail = f"No live server has a replica. The only one is on {where}."

@@ -146,6 +146,7 @@ def _server(
         gateways=frozenset(one["name"] for one in (varz.get("gateway") or {}).get("gateways") or ()),
         pending_requests=int((page.meta.get("pending") if page else 0) or 0),
         size_if_empty=_size_if_empty(varz),
+        account_usage=tuple(one for each in pages for one in each.account_usage),
     )
 
 
@@ -153,7 +154,7 @@ def _copy(view: StreamView) -> Copy:
     first, last, created = map(time_ns, (view.first_ts, view.last_ts, view.created))
     # A server calls itself the leader of a copy that is in no raft group.
     led = bool(view.group.leader and (view.raft_group or view.replicas == 1))
-    return Copy(view.first_seq, view.last_seq, view.messages, first, last, created, view.raft_group, led)
+    return Copy(view.first_seq, view.last_seq, view.messages, first, last, created, view.raft_group, led, view.bytes)
 
 
 def _size_if_empty(varz: Json) -> int:

@@ -36,6 +36,7 @@ class Held:
     `certain` is false if several dead servers could have had it. `last_seq`: the last known sequence, of the time
     `as_of` (seconds since the epoch; `None`: now). `ephemeral`: a consumer that is not durable, so its client
     creates it again. `backup`: the path of the newest backup that has it; `backup_taken`: its time.
+    `messages`: how many of those in the saved cluster state the stream would still have.
     """
 
     account: str
@@ -48,6 +49,7 @@ class Held:
     ephemeral: bool = False
     backup: str = ""
     backup_taken: float | None = None
+    messages: int | None = None
 
     @property
     def label(self) -> str:
@@ -72,6 +74,9 @@ class AccountNames:
     account: str
     streams: frozenset[str]
     consumers: t.Mapping[str, frozenset[str]] = dataclasses.field(default_factory=dict)
+    #: Consumers without a live replica that are ephemeral, and those of which only the name suggests that.
+    ephemeral: frozenset[HeldKey] = frozenset()
+    presumed: frozenset[HeldKey] = frozenset()
 
     def lacks(self, key: HeldKey) -> bool:
         """Whether this is a stream or consumer of the account that is not listed."""
@@ -145,6 +150,7 @@ class LastPicture:
                     "task with result_file: none."
                 )
             shapes.check(raw, _PICTURE)
+            taken, defined = float(raw["taken"]), definitions_in(raw)
             copies = {}
             ephemeral = set()
             for stream in raw["streams"]:
@@ -164,7 +170,6 @@ class LastPicture:
             accounts = frozenset(raw.get("accounts") or ())
             states = tuple(of_entry(one) for one in raw["streams"])
             alone, ids = bool(raw.get("without_backups")), dict(raw.get("account_ids") or {})
-            taken, defined = float(raw["taken"]), definitions_in(raw)
             return cls(taken, listed, accounts, copies, frozenset(ephemeral), states, alone, ids, defined)
         except (ValueError, KeyError, TypeError) as exc:
             raise LastPictureError(f"{problem} ({type(exc).__name__}: {exc}).") from None
@@ -178,9 +183,9 @@ def definitions_in(state: t.Mapping[str, t.Any]) -> dict[tuple[str, str], Defini
         if not config:
             continue
         durable = [one for one in stream["consumers"] if one.get("config")]
-        for one, check in [(stream, wrong_in_config), *((one, wrong_in_consumer) for one in durable)]:
+        for one in (stream, *durable):
             shapes.mapping(one["config"], f"config of {key[1]}")
-            if wrong := check(one["config"]):
+            if wrong := wrong_in_config(config, choices=False) if one is stream else wrong_in_consumer(one["config"]):
                 raise ValueError(f"config of {key[1]}: {wrong}")
         consumers = {
             one["consumer"]: ConsumerDefinition(

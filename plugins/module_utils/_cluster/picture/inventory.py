@@ -6,13 +6,18 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import typing as t
 
 from ..._base.notes import Note
+from ..._base.text import listing
+from ..._base.times import SECOND
+from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
+from ..._nats.offline import ephemeral_among, is_generated
 from ..._nats.pages import Lister, read_names
-from ..._snapshot.states import Key, State
+from ..._snapshot.states import Key, State, remaining
 from ..findings.losses import Earlier
 from .holdings import AccountNames, Held, LastPicture, live_keys
 from .model import Picture, key_of
@@ -83,8 +88,16 @@ def missing_names(picture: Picture, known: AccountNames) -> list[Held]:
 def of_last_picture(picture: Picture, last: LastPicture, peer: str) -> list[Held]:
     """Items with a copy on `peer` in the earlier picture, and without a live copy now."""
     live = live_keys(picture)
+    left = {(*one.key, ""): remaining(one, None, int(picture.taken * SECOND)) for one in last.states}
     return [
-        Held(*key, source="last_picture", last_seq=last_seq, as_of=last.taken, ephemeral=key in last.ephemeral)
+        Held(
+            *key,
+            source="last_picture",
+            last_seq=last_seq,
+            as_of=last.taken,
+            ephemeral=key in last.ephemeral,
+            messages=left.get(key),
+        )
         for key, (peers, last_seq) in sorted(last.copies.items())
         if peer in peers and key not in live
     ]
@@ -137,9 +150,25 @@ def take_inventory(
     for one in of_backups(picture, have, asked, last, peer):
         held.setdefault(one.key, one)
     unknown = sorted({*picture.accounts.values(), *unlisted} - covered)
-    items = tuple(with_backups(held[key], have) for key in sorted(held))
+    items, presumed = _with_ephemeral([with_backups(held[key], have) for key in sorted(held)], asked.values(), last)
     dated = last.taken if last is not None and usable and not covered <= asked.keys() else None
-    return Inventory(items, tuple(unknown), tuple(notes), dated)
+    return Inventory(items, tuple(unknown), (*notes, *presumed), dated)
+
+
+def _with_ephemeral(
+    items: t.Sequence[Held], names: t.Collection[AccountNames], last: LastPicture | None
+) -> tuple[tuple[Held, ...], list[Note]]:
+    """Mark the ephemeral consumers. A name counts only where no source has more, and then with a warning."""
+    ephemeral = {key for one in names for key in one.ephemeral}
+    suggested = {key for one in names for key in one.presumed} - {*(last.copies if last else ())}
+    presumed = [one for one in items if one.key in suggested and not one.backup]
+    ephemeral.update(one.key for one in presumed)
+    text = (
+        f"Presumed ephemeral because of a generated name: {listing(one.label for one in presumed)}. The cluster does "
+        "not list the configuration yet. A durable consumer would redeliver its messages."
+    )
+    marked = tuple(dataclasses.replace(one, ephemeral=True) if one.key in ephemeral else one for one in items)
+    return marked, [Note("not_compared", text, cause="ephemeral")] if presumed else []
 
 
 async def list_streams(api: Lister, account: str) -> frozenset[str]:
@@ -147,7 +176,7 @@ async def list_streams(api: Lister, account: str) -> frozenset[str]:
     return await read_names(api, "STREAM.NAMES", "streams", f"list stream names of {account}")
 
 
-async def list_names(api: Lister, picture: Picture, account: str, peer: str) -> AccountNames:
+async def list_names(api: JetStream, picture: Picture, account: str, peer: str) -> AccountNames:
     """Ask one account for all its names. The meta leader also lists streams that only dead servers have.
 
     Consumers are asked for only if `peer` may have some: it has a copy of their stream, or no live server has one.
@@ -163,7 +192,17 @@ async def list_names(api: Lister, picture: Picture, account: str, peer: str) -> 
         except NatsError as exc:
             if exc.error != "stream_not_found":
                 raise
-    return AccountNames(account, streams, consumers)
+    absent = {
+        name: names - {one.name for one in live[name].consumers}
+        if name in live
+        else frozenset(filter(is_generated, names))
+        for name, names in consumers.items()
+    }
+    # Each list request waits 4 s for the dead server.
+    kinds = await asyncio.gather(*(ephemeral_among(api, name, names) for name, names in absent.items()))
+    ephemeral = frozenset((account, name, one) for name, (proven, _) in zip(absent, kinds) for one in proven)
+    presumed = frozenset((account, name, one) for name, (_, guessed) in zip(absent, kinds) for one in guessed)
+    return AccountNames(account, streams, consumers, ephemeral, presumed)
 
 
 # ------------------------------------------------------------

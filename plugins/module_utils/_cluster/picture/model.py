@@ -13,7 +13,7 @@ import typing as t
 from ..._nats.release_lines import WAITING_FOR_CONSUMER, ServerText
 from ..._snapshot.states import State, Traits, time_ns, traits_of
 from ..quorum import Group, Meta
-from .views import BaseStream, Json, StreamView
+from .views import BaseStream, Json, StreamView, Usage
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,6 +53,7 @@ class Server:
     gateways: frozenset[str] = frozenset()
     pending_requests: int = 0
     size_if_empty: int = 0
+    account_usage: tuple[Usage, ...] = ()
 
     @property
     def label(self) -> str:
@@ -165,6 +166,7 @@ class Copy:
     created: int = 0
     raft_group: str = ""
     led: bool = dataclasses.field(default=True, compare=False)
+    bytes: int = dataclasses.field(default=0, compare=False)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -82,6 +82,18 @@ class StreamView(BaseStream[GroupView, ConsumerView]):
     raft_group: str = ""
 
 
+class Usage(t.NamedTuple):
+    """The bytes of one storage type that a server counts for an account across the cluster.
+
+    `limit` is 0 if the account has one for each tier.
+    """
+
+    account: str
+    storage: str
+    counted: int
+    limit: int
+
+
 class Page(t.NamedTuple):
     """One JSZ page of one server."""
 
@@ -94,6 +106,7 @@ class Page(t.NamedTuple):
     consumers: int
     accounts: dict[str, str]
     stream_views: tuple[StreamView, ...]
+    account_usage: tuple[Usage, ...] = ()
 
 
 #: In the metadata of a stream or consumer: how many replicas it had before an evacuation gave it more for a while.
@@ -171,14 +184,24 @@ def _silent_origins(raw: Json) -> t.Iterator[SilentOrigin]:
             yield SilentOrigin(one["name"], external.get("api") or "", error.get("description") or "")
 
 
+def _limited_usage(account: str, detail: Json) -> t.Iterator[Usage]:
+    for storage, field in (("file", "storage"), ("memory", "memory")):
+        # For an account, JSZ reports the limit as reserved, and -1 as an unsigned number.
+        counted, limit = detail.get(field), detail.get(f"reserved_{field}")
+        if isinstance(counted, int) and isinstance(limit, int) and 0 < counted < 2**63 and 0 <= limit < 2**63:
+            yield Usage(account, storage, counted, limit)
+
+
 def reduce_jsz(data: Json) -> Page:
     """One JSZ answer, reduced; what `System.sample` takes."""
     accounts: dict[str, str] = {}
     views: list[StreamView] = []
+    account_usage: list[Usage] = []
     for detail in data.get("account_details") or ():
         account = detail.get("id") or detail["name"]
         accounts[account] = detail.get("name") or account
         views.extend(stream_view(account, raw) for raw in detail.get("stream_detail") or ())
+        account_usage.extend(_limited_usage(account, detail))
     usage_fields = ("memory", "storage", "reserved_memory", "reserved_storage", "ha_assets")
     usage = {name: int(data.get(name) or 0) for name in usage_fields}
     usage["api_level"] = int((data.get("api") or {}).get("level") or 0)
@@ -192,4 +215,5 @@ def reduce_jsz(data: Json) -> Page:
         int(data.get("consumers") or 0),
         accounts,
         tuple(views),
+        tuple(account_usage),
     )

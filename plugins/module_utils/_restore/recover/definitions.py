@@ -14,6 +14,7 @@ import asyncio
 import dataclasses
 import typing as t
 
+from ..._base.times import format_ns
 from ..._nats.api import JetStream
 from ..._nats.definition import ConsumerDefinition, Definition, is_permanent
 from ..._nats.errors import ApiError, RequestTimeoutError
@@ -25,8 +26,8 @@ from ..._nats.pages import read_names
 from ..._nats.unfinished import application_config, application_consumer
 from ..._repository.checks.compare import keeps_position
 from ..._repository.errors import ConflictError
-from ..._repository.local.held import Entry
-from ..._repository.manifest import Manifest
+from ..._repository.local.held import DELETED, RESTORED, Entry
+from ..._repository.manifest import ConsumerRecord, Manifest
 from ..._snapshot.states import time_ns
 from ..live.consumers import wait_for_consumers
 from ..preflight.trial import NOWHERE
@@ -56,10 +57,26 @@ def last_known(manifest: Manifest, saved: Definition | None) -> Definition:
     return dataclasses.replace(saved, config=_declared(saved.config), consumers={**ephemeral, **saved.consumers})
 
 
+def positions(manifest: Manifest, saved: Definition | None) -> dict[str, ConsumerRecord]:
+    """The consumers of the backup, and those that the saved cluster state shows were created since."""
+    records = {one.name: one for one in manifest.consumers}
+    backup, known = of_backup(manifest), last_known(manifest, saved)
+    for name, (config, created, floor) in known.consumers.items():
+        if floor and not known.continues(name, backup):
+            position = {"consumer_seq": 0, "stream_seq": floor}
+            records[name] = ConsumerRecord(name, config, position, position, 0, 0, format_ns(created), in_archive=False)
+    return records
+
+
 def of_record(entry: Entry) -> Definition:
     consumers = {one["name"]: _from_notes(one["config"]) for one in entry.consumers if keeps_position(one["config"])}
     config, created, _floor = _from_notes(entry.config)
     return Definition(_declared(config), consumers, created)
+
+
+def may_be_replaced(entry: Entry | None) -> bool:
+    """Whether a run may have deleted the original stream. Before 1.3.0, a recovery did not record that."""
+    return entry is not None and (entry.phase in (DELETED, RESTORED) or not has_note(entry.config, _CREATED))
 
 
 def in_record(entry: Entry, definition: Definition) -> Entry:

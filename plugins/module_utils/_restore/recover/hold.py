@@ -21,6 +21,7 @@ from ..._nats.api import JetStream
 from ..._nats.definition import Definition
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
+from ..._nats.offline import is_generated
 from ..._nats.own_subjects import spellings
 from ..._repository.checks.backup import inspect
 from ..._repository.errors import BackupError, ConflictError
@@ -171,11 +172,14 @@ class _Holding:
         if state == SILENT:
             known = await definitions.with_assigned_names(self._js, known)
         elif state == OFFLINE:
-            known = await definitions.of_offline(self._js, known, replaced=bool(entry and entry.phase == held.DELETED))
+            known = await definitions.of_offline(self._js, known, replaced=definitions.may_be_replaced(entry))
         found = await self._with_definition(manifest, known, state)
         if found is None or found.changes_complete:
             return found
-        since = Redefinition(manifest, known)
+        # The consumers of watchers and mirrors are no change to report.
+        stored = {one.name for one in manifest.consumers}
+        unread = tuple(one for one in known.unread if one not in stored and not is_generated(one))
+        since = Redefinition(manifest, dataclasses.replace(known, unread=unread))
         warnings = tuple(since.warnings(keeps_creation_time=self._js.line.keeps_creation_time))
         if self._check:
             expiry = await self._expiry(manifest, known)

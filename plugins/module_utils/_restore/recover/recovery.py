@@ -157,7 +157,8 @@ class Recovery:
             # A merge has placed the consumers itself, and the backup's positions can mean other messages now.
             same = name in live and name not in self._merged
             if same and name not in empty and recreated.same_birth(manifest.created, live[name].created):
-                moved += await move_consumers(self._session.js, manifest, live[name], self.warnings, check=self._check)
+                records = definitions.positions(manifest, self._saved.get(name))
+                moved += await move_consumers(self._session.js, records, live[name], self.warnings, check=self._check)
         if not self._check:
             self.warnings = list(await with_expired_consumers(self._session.js, self.warnings))
         return sorted(results, key=lambda one: one.stream), moved
@@ -297,7 +298,7 @@ class Recovery:
         """The newest definition of a stream that is about to be replaced."""
         js, manifest, entry = self._session.js, self._known[name], self._recorded.entries.get(name)
         known = definitions.of_record(entry) if entry else definitions.last_known(manifest, self._saved.get(name))
-        replaced = entry is not None and entry.phase in (DELETED, RESTORED)
+        replaced = definitions.may_be_replaced(entry)
         if verdict.stuck:
             return await definitions.of_offline(js, known, replaced=replaced)
         info = await js.find_stream(name)
@@ -554,10 +555,9 @@ class Moved:
 
 
 async def move_consumers(
-    js: JetStream, manifest: Manifest, info: StreamInfo, warnings: list[Note], *, check: bool
+    js: JetStream, records: t.Mapping[str, ConsumerRecord], info: StreamInfo, warnings: list[Note], *, check: bool
 ) -> list[Moved]:
-    """Move the recreated consumers of a stream to their positions in the backup. Adds to `warnings`."""
-    records = {record.name: record for record in manifest.consumers}
+    """Move the recreated consumers of a stream to their recorded positions. Adds to `warnings`."""
     if not records:
         return []
     moved = []

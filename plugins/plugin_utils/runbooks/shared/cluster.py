@@ -13,6 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 
 from ..report import sentence_of
@@ -44,6 +45,23 @@ def need_picture(cluster: Picture) -> None:
 def label(member: Peer) -> str:
     """A member's name, or its peer id if no server knows the name. Modules and runbooks take both."""
     return str(member.get("name") or member.get("peer"))
+
+
+def matching(server: str, others: t.Iterable[str]) -> str:
+    """The one of `others` that means the same server; empty if none does.
+
+    Each can be a name, a peer ID, or `peer <ID>` as in findings. Restarted servers know a dead one only by its ID.
+    """
+
+    def spellings(text: str) -> set[str]:
+        return {text.removeprefix("peer "), peer_id(text)}
+
+    return next((one for one in others if spellings(str(one)) & spellings(str(server))), "")
+
+
+def all_among(servers: t.Iterable[str], others: t.Collection[str]) -> bool:
+    """Whether each of the servers is one of `others`, by name or by peer ID."""
+    return all(matching(one, others) for one in servers)
 
 
 def members(cluster: Picture) -> list[str]:
@@ -87,7 +105,7 @@ def left_out(cluster: Picture) -> str:
 def server_of(cluster: Picture, name: str) -> Server:
     """One server of the picture; empty if it is not there."""
     for server in cluster.get("servers") or ():
-        if name in (server.get("name"), server.get("peer")):
+        if matching(name, filter(None, (server.get("name"), server.get("peer")))):
             return server
     return {}
 
@@ -195,7 +213,7 @@ def next_after_failure(
     if picture.get("meta") and not picture["meta"]["has_quorum"]:
         return [quorum_command(picture)]
     server = again.get(f"{verb}_server")
-    known = not picture.get("meta") or not server or server in members(picture)
+    known = not picture.get("meta") or not server or matching(server, members(picture))
     if not acted or not all(again.values()) or not (known or facts.get("acted") or facts.get("earlier")):
         return []
     return [commands.run(verb, again)]
@@ -266,7 +284,7 @@ def repair_steps(picture: Picture, servers: t.Iterable[str]) -> list[str]:
         return [quorum_command(picture)]
     return [
         step
-        for name in sorted(set(servers))
+        for name in sorted({one.removeprefix("peer ") for one in servers})
         for step in (
             f"# Start {name} with its disk. If the disk is lost, review the repair plan:",
             commands.run("node_loss", {"node_loss_server": name, "node_loss_disk": "lost"}),
@@ -312,7 +330,7 @@ class CatchUp:
         unlisted = [label(one) for one in picture["servers"] if one["alive"] and one["member"] and not one["listed"]]
         if unlisted:
             return f"the streams on {text.listing(unlisted)} cannot be listed"
-        if not picture["meta"]["leader"] or name not in voters(picture):
+        if not picture["meta"]["leader"] or not matching(name, voters(picture)):
             return f"{name} has not received the meta group log"
         if lacks_meta_log(picture, name):
             return f"{name} has not received the meta group log (nats-server 2.10 can need a restart for that)"
@@ -322,7 +340,7 @@ class CatchUp:
         return "" if server["health"] == "ok" else f"the health status of {name} is {server['health'] or 'unknown'}"
 
     def _of_copy(self, label: str, group: Group, name: str) -> str:
-        own = next((one for one in group["replicas"] if one["name"] == name), None)
+        own = next((one for one in group["replicas"] if matching(name, [one["name"]])), None)
         if own is None:
             return ""
         mark = self._marks.setdefault(label, max(one["last_seq"] or 0 for one in group["replicas"]))

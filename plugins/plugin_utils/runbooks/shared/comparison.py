@@ -38,6 +38,7 @@ STORED_RECORDS = "the saved cluster state and the accepted losses in the reposit
 #: Errors of a module that cannot use a picture.
 _UNUSABLE = ("invalid_picture", "newer_version")
 _RESTORABLE = ("stream_lost", "stream_recreated", "stream_behind")
+_STALE_USAGE = "account_usage_stale"
 _AWAY = "stream_only_on_dead_server"
 #: Its account lists the stream, and no server has a copy.
 _NOWHERE = "stream_missing"
@@ -239,6 +240,10 @@ def add_to_report(
         text = "".join(f" However, {one}" for one in cluster.stopped_streams(result)[:1])
         report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''}{text}".strip()})
         report["next"] = [*report.get("next", []), commands.run("assess", {}), commands.run(verb, again)]
+    for one in (one for one in left if one["id"] == _STALE_USAGE):
+        report["sentence"] = f"{report.get('sentence') or ''} {verdict.as_warning(one)['msg']}".strip()
+        if one["severity"] == "critical":
+            report.update({"outcome": "failed", "next": [*report.get("next", []), commands.run("assess", {})]})
     if found:
         _fail(report, found, compared, verb, again)
     return verdict.close(report, (one for one in left if one["id"] not in {*told, *(each["id"] for each in found)}))
@@ -249,7 +254,7 @@ def _unavailable(picture: Picture, repaired: t.Collection[str] = ()) -> list[Fin
     found: list[Finding] = []
     for name, group in cluster.unavailable(picture).items():
         dead = {*cluster.dead_replicas(group)}
-        if not (dead and dead <= {*repaired}):
+        if not (dead and cluster.all_among(dead, repaired)):
             kind = "stream" if "stream" in group else "consumer"
             word = f"{kind}_no_leader" if group.get("has_quorum", True) else f"{kind}_quorum_lost"
             found.append({"id": word, "severity": "critical", "objects": [name]})
@@ -261,15 +266,13 @@ def _left_broken(facts: ClusterFacts, about: t.Collection[str], *, planned: bool
     result = last_seen(facts)
     covered = {"member_dead", *(["meta_quorum_lost"] if planned else [])}
     alone = {
-        one["name"]
-        for one in result.get("only_on_dead") or ()
-        if one.get("ephemeral") or (planned and {*one["servers"]} <= {*about})
+        one["name"] for one in result.get("only_on_dead") or () if planned and cluster.all_among(one["servers"], about)
     }
     others = [
         one
         for one in result["findings"]
         if one["id"] not in _OF_GROUPS
-        and not (one["id"] in covered and {*one["objects"]} <= {*about})
+        and not (one["id"] in covered and cluster.all_among(one["objects"], about))
         and not (one["id"].endswith("_only_on_dead_server") and one["objects"][0] in alone)
     ]
     return [*_unavailable(result, about if planned else ()), *others]
@@ -278,7 +281,9 @@ def _left_broken(facts: ClusterFacts, about: t.Collection[str], *, planned: bool
 def _after_failure(facts: ClusterFacts, report: Draft, about: t.Collection[str]) -> Draft:
     """Name the dead servers that a failed run was not about. They may be why it fails, also the next time."""
     before = ran(facts.get("cluster"))
-    others = [one for one in cluster.dead_members(before) if one not in about] if before.get("meta") else []
+    others = (
+        [one for one in cluster.dead_members(before) if not cluster.matching(one, about)] if before.get("meta") else []
+    )
     if not (others and facts.get("acted") and before["meta"]["has_quorum"]):
         return report
     report["next"] = [*cluster.repair_steps(before, others), *report.get("next", [])]
@@ -314,7 +319,7 @@ def _fail(report: Draft, found: t.Sequence[Finding], compared: Comparison, verb:
     ]
     away = {one["objects"][0] for one in found if one["id"] == _AWAY}
     dead = {
-        str(server)
+        str(server).removeprefix("peer ")
         for one in result.get("only_on_dead") or ()
         if one.get("name") in away
         for server in one.get("servers") or ()

@@ -217,7 +217,7 @@ def losses(
     }
     for one in held:
         name = (one["account"], one["stream"], one.get("consumer", ""))
-        if one.get("consumer") and name[:2] not in restored and name[:2] not in known:
+        if one.get("consumer") and not one.get("ephemeral") and name[:2] not in restored and name[:2] not in known:
             found.append(_consumer(name, moved.get(name)))
     return found
 
@@ -238,7 +238,13 @@ def _entry(
 def after_backup(known: Holding, backup: Backup | RecoveredStream) -> int | None:
     """How many messages the last picture saw after the backup; nothing if there is none, or if it is the older one."""
     last, saved = int(known.get("last_seq") or 0), backup.get("last_seq")
-    return last - int(saved) if last and saved is not None and last >= int(saved) else None
+    return _retained(known, last - int(saved)) if last and saved is not None and last >= int(saved) else None
+
+
+def _retained(known: Holding, published: int | None) -> int | None:
+    """Of so many messages, those that the stream would still have. Finished jobs and expired messages are no loss."""
+    left = known.get("messages")
+    return published if left is None or published is None else min(published, left)
 
 
 def _stream(key: Key, known: Holding, restored: RecoveredStream) -> Loss:
@@ -252,18 +258,19 @@ def _stream(key: Key, known: Holding, restored: RecoveredStream) -> Loss:
 
 
 def _unrestored(key: Key, known: Holding, seen: RecoveredStream | None, older: Backup | None) -> Loss:
+    last = known.get("last_seq")
     if seen is None and older:
         reason = f"now empty; restore it from the older set {older['set']} (see next)"
-        return _entry(*key, since=older.get("started_at"), messages=known.get("last_seq"), reason=reason)
+        return _entry(*key, since=older.get("started_at"), messages=_retained(known, last), reason=reason)
     if seen is None:
-        return _entry(*key, since=None, messages=known.get("last_seq"), reason="no backup; the stream is now empty")
-    last = known.get("last_seq")
-    count = max(int(last) - int(seen["last_seq"]), 0) if last else None
+        return _entry(*key, since=None, messages=_retained(known, last), reason="no backup; the stream is now empty")
+    count = _retained(known, max(int(last) - int(seen["last_seq"]), 0)) if last else None
     if str(seen["status"]) in (*_MISSING, "absent", "would_restore"):
         count = int(seen["messages"]) + (count or 0)
     why = {
         "behind": "not restored: the stream has already accepted new messages",
         "failed": f"not restored: {seen['reason']}",
+        "released": "the backup has no messages; any published since are lost",
         "would_restore": "backup exists, but is not restored yet",
     }.get(str(seen["status"]), str(seen["reason"]))
     return _entry(*key, since=seen["since"], messages=count, reason=why)

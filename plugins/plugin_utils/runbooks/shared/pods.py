@@ -108,7 +108,7 @@ def _seconds(moment: str) -> float:
 
 def pod_name(seen: PodSet, server: str) -> str:
     """The pod of a server. `seen`: as `of_statefulset` returns it."""
-    return server.removeprefix(seen["prefix"])
+    return (cluster.matching(server, seen["servers"]) or server).removeprefix(seen["prefix"])
 
 
 def claim_name(seen: PodSet, server: str) -> str:

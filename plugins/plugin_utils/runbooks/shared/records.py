@@ -14,7 +14,7 @@ import json
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import main_repository
 
 from ..report import Json, Report, add_warnings, sentence_of
-from . import files, given_up
+from . import cluster, files, given_up
 from .modules import WRITE, Ask, StoredRecords, checked, has_failed
 from .repository import store_options
 from .variables import BaseVariables
@@ -45,7 +45,8 @@ def note_repair(ask: Ask, own: BaseVariables, verb: str, server: str) -> None:
 def has_repair(ask: Ask, own: BaseVariables, verb: str, server: str, pattern: str) -> bool:
     """Whether an earlier run has called `note_repair`, or has left a report that matches. Raises InputError."""
     reports = {"paths": [own["reports"]], "patterns": [f"{verb}-*.json"], "contains": pattern}
-    return f"{verb} {server}" in read(ask, own).get("repairs", ()) or bool(files.find(ask, reports)["matched"])
+    noted = (one.partition(" ")[2] for one in read(ask, own).get("repairs", ()) if one.startswith(f"{verb} "))
+    return bool(cluster.matching(server, noted) or files.find(ask, reports)["matched"])
 
 
 def keep(ask: Ask, own: BaseVariables, report: Report, state: Json) -> None:

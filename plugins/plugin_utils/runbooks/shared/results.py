@@ -128,6 +128,7 @@ class Holding(t.TypedDict, total=False):
     source: str
     last_seq: int | None
     ephemeral: bool
+    messages: int | None
     servers: list[str]
 
 
@@ -283,6 +284,7 @@ class Placement(t.TypedDict, total=False):
 
 
 class Config(t.TypedDict, total=False):
+    subjects: list[str]
     num_replicas: int
     storage: str
     placement: Placement
@@ -321,6 +323,7 @@ class Backup(OfAccount, total=False):
     last_seq: int
     increments: int
     consumers: list[str]
+    durable_consumers: dict[str, dict[str, t.Any]]
     config: Config
     since: str
     started_at: str

@@ -86,7 +86,7 @@ class Machines:
     def command(self, verb: str, server: str) -> list[str]:
         """The server's entry in `jetstream_commands`; empty if it has none."""
         given = self._own["commands"] or {}
-        entry = (given.get(server) or {}) if isinstance(given, dict) else None
+        entry = (given.get(cluster.matching(server, given)) or {}) if isinstance(given, dict) else None
         if not isinstance(entry, dict):
             raise InputError(
                 f"Nothing was changed: jetstream_commands has no valid {verb} command for {server}. {_FORM}"

@@ -1,0 +1,89 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reads the saved cluster state, and finds the changes that it shows since the backups."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import json
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import decoded, why
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, Note, details, located
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import not_json, too_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import definitions_in
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.definition import ConsumerDefinition, Definition
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import time_ns
+
+from . import comparison, files, records, restoring
+from .loss import Key
+from .modules import Ask
+from .results import Backup, Picture
+from .variables import ClusterVariables
+
+_MOST_CHANGES = 10
+
+
+def read(ask: Ask, own: ClusterVariables) -> Picture:
+    """The newest state that assess has saved, on this host or in the repository; empty if none. Raises InputError."""
+    path = comparison.picture_path(own)
+    content = files.read(ask, path).get("content") or "e30="
+    try:
+        state: Picture = json.loads(decoded(base64.b64decode(content), path))
+        if newer := too_new(state, path, "schema"):
+            raise InputError(newer)
+        definitions_in(state)
+    except InputError:
+        raise
+    except (OSError, ValueError, LookupError, TypeError, AttributeError) as exc:
+        cause = not_json(exc) if isinstance(exc, json.JSONDecodeError) else why(exc)
+        raise InputError(
+            f"The saved cluster state {path} is damaged ({cause}). Move the file away, and rerun the runbook."
+        ) from exc
+    with contextlib.suppress(InputError):  # the comparison after a repair reports it
+        stored = records.read(ask, own)
+        if (stored.get("taken") or 0) > (state.get("taken") or 0):
+            return t.cast("Picture", stored)
+    return state
+
+
+def changes_since(backups: t.Mapping[Key, Backup], state: Picture) -> dict[Key, list[str]]:
+    """The changes to each stream since its backup, if the state is the newer one."""
+    saved, ids, found = definitions_in(state), state.get("account_ids") or {}, {}
+    for (account, stream), backup in backups.items():
+        new = saved.get((ids.get(account, account), stream))
+        taken = time_ns(backup.get("current_at") or backup.get("started_at"))
+        if new is not None and 0 < taken < new.taken:
+            # Of a backup outside of a set, only the consumer names are listed.
+            named = {name: one.config for name, one in new.consumers.items() if name in backup["consumers"]}
+            consumers = {name: ConsumerDefinition(one) for name, one in backup.get("durable_consumers", named).items()}
+            old = Definition(dict(backup["config"]), consumers, taken=taken)
+            found[account, stream] = new.differences(old)
+    return {key: changes for key, changes in found.items() if changes}
+
+
+def reverted(facts: restoring.RestoreFacts, state: Picture) -> list[Detail]:
+    """A warning for each stream that a planned restore gives an outdated configuration. A merge keeps the live one."""
+    stored = {one["path"]: one for info in facts["infos"]["results"] for one in info.get("backups") or ()}
+    backups = {
+        (run["source"]["account"], one["stream"]): stored[one["path"]]
+        for run in facts.get("previews") or ()
+        if run["source"]["account"] == run["source"]["into"] and not run["source"].get("stream_name")
+        for one in restoring.streams_of(run)
+        if one["status"] in ("would_create", "would_replace") and one.get("path") in stored
+    }
+    return details(_note(" > ".join(key), changes) for key, changes in changes_since(backups, state).items())
+
+
+def _note(label: str, changes: t.Sequence[str]) -> Note:
+    text = (
+        f"{label} gets the configuration and consumers of its backup. The saved cluster state shows later changes: "
+        f"{'; '.join(changes[:_MOST_CHANGES])}{and_more(len(changes) - _MOST_CHANGES)}. Apply them again before "
+        "publishers resume."
+    )
+    return Note("configuration_changed", text, cause="newer_than_backup", **located(label))
