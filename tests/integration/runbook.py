@@ -22,7 +22,9 @@ from servers.hosted import HostedCluster
 #: The most tasks that a green run may show, the skipped ones included.
 MOST_TASKS = 15
 #: What lets a command destroy data without a plan or a question. No report of assess may have it.
-CONFIRMED = re.compile(r"_confirm\w*[=\\\"]|accept_(?:loss_of|data_loss|stale)[=\\\"]|nats [^.]* (?:--force|-f)\b")
+CONFIRMED = re.compile(
+    r"(?:_confirm\w*|backup_given_up)[=\\\"]|accept_(?:loss_of|data_loss|stale)[=\\\"]|nats [^.]* (?:--force|-f)\b"
+)
 
 
 @dataclass(frozen=True)

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from integration import maintenance
@@ -43,13 +45,16 @@ def fits(ran):
 
 
 @pytest.mark.parametrize(("version", "loss"), [("2.15.3", "lose_node"), ("2.14.10", "lose_volume")])
-def test_node_loss(install, version, loss):
+def test_node_loss(install, plane, version, loss):
     pods, app, runbooks = install(version=version)
     before_the_loss(pods, app, runbooks)
     claims = pods.claims()
     getattr(pods, loss)("nats-1")
     app.publish_to("ONE")
-    asked = fits(runbooks.paste(fits(runbooks.run("assess")).report["next"][0]))
+    told = fits(runbooks.run("assess")).report
+    (describe,) = set(re.findall(r"kubectl (.*?)\. ", str(told["details"]["findings"])))
+    assert "nats-js-nats-1" in plane.kubectl(*describe.split())
+    asked = fits(runbooks.paste(told["next"][0]))
     assert (asked.code, asked.report["outcome"]) == (0, "planned"), asked.output
     planned = fits(runbooks.paste(asked.report["next"][-1]))
     (wipe,) = [one for one in printed_rows(planned.output, "Plan") if one["step"] == "wipe"]

@@ -248,6 +248,9 @@ async def _of_account(
         view = stream_view(account, raw)
         views.append(view)
         head = {"account": account, "stream": view.name, "messages": view.messages, "last_seq": view.last_seq}
+        if stream.config.get("storage") == "memory":
+            await api.ask_leaders([stream])
+            head.update(storage="memory", version=str(api.line_of(stream)))
         streams.append(_shown(view, head))
         streams[-1]["consumers"] = [_shown(one, {"consumer": one.name}) for one in view.consumers]
         if stream.cluster:

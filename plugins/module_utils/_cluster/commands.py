@@ -67,6 +67,12 @@ def finish(account: str, stream: str) -> str:
     return run("restore", {"restore_account": account, "restore_streams": [stream], "restore_on_conflict": "skip"})
 
 
+def accept_loss(label: str, *, release: bool) -> str:
+    """The command that accepts the loss of a stream. With `release`, retention may then delete its last backup."""
+    verb = "backup" if release else "assess"
+    return run(verb, {f"{verb}_given_up": [label]})
+
+
 def rebuild_replicas(stream: str, replicas: int) -> str:
     """The commands that discard all replicas of a stream but the leader's, and copy that one."""
     edit = f"nats stream edit {shlex.quote(stream)} --replicas"

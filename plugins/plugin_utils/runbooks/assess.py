@@ -194,7 +194,11 @@ def _cluster(ask: Ask, options: Json) -> tuple[Picture, list[Finding]]:
 def decide(facts: Facts) -> Decision:
     """The findings about the cluster and its backups."""
     picture = ran(facts.get("cluster"))
-    found: list[Finding] = [*(picture.get("findings") or ()), *_backup_findings(facts, picture), *_loss_findings(facts)]
+    found: list[Finding] = [
+        *map(_keeping_backups, picture.get("findings") or ()),
+        *_backup_findings(facts, picture),
+        *_loss_findings(facts),
+    ]
     found = [*_held_pod_findings(facts), *pods.with_pod_remedies(found, facts), *_site_findings(facts)]
     found += facts.get("unchecked") or ()
     found.sort(key=lambda one: _ORDER.get(one["severity"], 3))
@@ -204,6 +208,15 @@ def decide(facts: Facts) -> Decision:
         found = [{**one, "remedy": first if one["id"] == _QUORUM_LOST else ""} for one in found]
     worst = found[0]["severity"] if found and found[0]["severity"] != "info" else "ok"
     return {"findings": found, "status": worst, "why_not_kept": why_not_kept(facts), "plan": [], "confirmed": True}
+
+
+def _keeping_backups(finding: Finding) -> Finding:
+    """The finding with a command that deletes nothing. The backup runbook would prune without a plan."""
+    if finding["id"] != "stream_lost":
+        return finding
+    releasing, keeping = (commands.accept_loss(finding["objects"][0], release=one) for one in (True, False))
+    instead = f"{keeping}. Retention keeps its last backup until you list the stream in backup_given_up"
+    return {**finding, "remedy": finding["remedy"].replace(releasing, instead)}
 
 
 def _finding(word: str, severity: str, objects: t.Sequence[str], detail: str, remedy: str) -> Finding:
@@ -276,6 +289,8 @@ def _unprotected(picture: Picture, backups: Backups, stored: t.Collection[tuple[
 def _has_snapshots(picture: Picture, stream: Stream) -> bool:
     if stream.get("storage") != "memory":
         return True
+    if "version" in stream:  # an account sees no servers
+        return Line.of(stream["version"]).memory_snapshots
     versions = {one["name"]: one["version"] for one in picture.get("servers") or () if one["alive"]}
     relevant = [version for name, version in versions.items() if name == stream.get("leader")] or versions.values()
     return all(Line.of(version).memory_snapshots for version in relevant)

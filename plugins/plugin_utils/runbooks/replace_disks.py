@@ -314,6 +314,7 @@ def conclude(facts: Facts) -> Draft:
         done=f"Replaced {_disks(servers)}. All replicas have caught up.{_remaining_steps(facts)}",
         nothing=f"An earlier run replaced {_disks(servers)}. To repeat the replacement, delete "
         f"{facts.get('note_path')}.",
+        **({} if facts.get("keep_store", True) else {"replace_disks_keep_store": False}),
     )
 
 

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import re
 from typing import Any
 
@@ -16,7 +15,6 @@ from integration.advice import commands, in_terminal
 from integration.cluster import kit
 from servers import Cluster, Server, wait_for
 from servers.binaries import nats_server
-from servers.gate import Wires
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -214,18 +212,12 @@ def test_a_survivor_that_starts_alone(make_cluster: Any, apps: list[kit.App]) ->
 
 @pytest.mark.slow
 def test_a_mirror_that_does_not_reach_its_origin(make_cluster: Any, apps: list[kit.App], tmp_path: Any) -> None:
-    cluster = make_cluster(
-        start=False, domain="hub", tags={"n1": ["only:n1"], "n2": ["only:rest"], "n3": ["only:rest"]}
-    )
-    with contextlib.closing(Wires(cluster)) as wires:
-        app = kit.client(apps, cluster.start())
-        app.stream("A", 1, on="n1")
-        app.fill("A", 5)
-        wires.drop(r"CONSUMER\.CREATE\.A")
-        app.stream("M", 2, on="rest", subjects=[], mirror={"name": "A", "external": {"api": "$JS.hub.API"}})
-        cluster.settle()
-        remedy = remedies(cluster)["stream_origin_unreachable APP > M"]
-        wires.heal()
-        in_terminal(cluster, *commands(remedy), tmp_path)
-        ended(cluster, "stream_origin_unreachable")
-        rounds.wait_messages(cluster, "M", 5)
+    cluster = make_cluster()
+    app = kit.client(apps, cluster)
+    app.stream("M", 3, subjects=[], mirror={"name": "A"})
+    remedy = wait_for(lambda: remedies(cluster).get("stream_origin_unreachable APP > M"), 90, "the finding")
+    app.stream("A", 3)
+    app.fill("A", 5)
+    in_terminal(cluster, *commands(remedy), tmp_path)
+    ended(cluster, "stream_origin_unreachable")
+    rounds.wait_messages(cluster, "M", 5)

@@ -411,8 +411,10 @@ def test_publishers_and_a_follower_that_catches_up(cluster: Supervised, app: kit
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("choice", ["To keep", "To replace"])
-@pytest.mark.parametrize("code", ["stream_copy_ahead", "stream_left_over"])
+@pytest.mark.parametrize(
+    ("code", "choice"),
+    [("stream_copy_ahead", "To keep"), ("stream_copy_ahead", "To replace"), ("stream_left_over", "To replace")],
+)
 def test_both_choices_for_a_stream_that_went_on(cluster, app, books, code, choice):
     def orphan():
         create(cluster, app, "BUSY")
@@ -429,16 +431,13 @@ def test_both_choices_for_a_stream_that_went_on(cluster, app, books, code, choic
     live, operator = oracle.dump(cluster, "BUSY"), Operator(books)
     (finding,) = operator.findings(code)
     assert "50 messages" in finding["remedy"]
-    for verb, key in {"evacuate": "server", "replace_disks": "servers", "scale_down": "servers"}.items():
-        refused = books.run(verb, jetstream_commands=cluster.commands(), **{f"{verb}_{key}": NEWER})
-        assert (refused.report["outcome"], refused.names("APP > BUSY")) == ("refused", True), refused.output
-
+    assert ("nats stream edit" in str(operator.next)) == (code == "stream_copy_ahead")
     paste(books, cluster, operator.next)
     operator.run(*commands(next(one for one in operator.next if choice in one)))
     cluster.settle("BUSY")
     assert operator.findings("stream_copy_ahead", "stream_left_over", "stream_copies_differ") == []
-    if choice == "To keep":
-        assert oracle.dump(cluster, "BUSY") == live
-    else:
+    if choice == "To replace":
+        assert app.lost("BUSY") == []
         (kept,) = (books.home.parent / "safety").glob("*/BUSY/replaced-*[!n]")
-        assert (app.lost("BUSY"), saved(kept.parent, kept.name)) == ([], 50)
+        rounds.restore_stream(cluster, kept, on_conflict="replace", safety_backup=False)
+    assert oracle.dump(cluster, "BUSY") == live

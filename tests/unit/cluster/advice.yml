@@ -47,7 +47,7 @@ sets_unverified:
 standby_missing:
   site_failback: findings/test_advice_for_sites.py::test_a_failover_and_the_way_back
 stream_behind:
-  assess: findings/test_advice_for_losses.py::test_accepting_one_loss_after_the_other_changes_no_stream
+  accept_loss: findings/test_advice_for_losses.py::test_accepting_one_loss_after_the_other_changes_no_stream
   restore: findings/test_advice_for_losses.py::test_a_restore_returns_the_old_messages_and_keeps_the_new
 stream_copies_differ:
   backup: cluster/test_diverged_copies.py::test_a_copy_with_a_hole_is_found_and_healed
@@ -59,10 +59,9 @@ stream_copy_ahead:
   restore: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
 stream_left_over:
   jetstream_salvage: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
-  nats stream edit: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
   restore: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
 stream_lost:
-  assess: findings/test_advice_for_losses.py::test_accepting_one_loss_after_the_other_changes_no_stream
+  accept_loss: findings/test_advice_for_losses.py::test_accepting_one_loss_after_the_other_changes_no_stream
   restore: findings/test_advice_for_losses.py::test_a_restore_returns_the_old_messages_and_keeps_the_new
 stream_missing:
   assess: cluster/test_unplaced.py::test_the_last_server_of_a_stream_is_removed
@@ -77,7 +76,7 @@ stream_not_mirrored:
 stream_origin_unreachable:
   step-down: cluster/test_advice.py::test_a_mirror_that_does_not_reach_its_origin
 stream_recreated:
-  assess: findings/test_advice_for_losses.py::test_accepting_one_loss_after_the_other_changes_no_stream
+  accept_loss: findings/test_advice_for_losses.py::test_accepting_one_loss_after_the_other_changes_no_stream
   restore: findings/test_advice_for_losses.py::test_a_restore_returns_the_old_messages_and_keeps_the_new
 stream_sourcing_stalled:
   step-down: findings/test_stalled_sourcing.py::test_a_stall_is_reported_until_a_new_leader_resumes

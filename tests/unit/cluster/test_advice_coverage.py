@@ -40,6 +40,7 @@ COMPUTED = {
 QUOTING = "hindrance"
 COMMAND = re.compile(
     r"\b(?:run|module)\('(\w+)'|PLAYBOOK\}(\w+)|(step-down)|(nats (?:stream|consumer|server|kv) (?!cluster)\w+)|(df) -h"
+    r"|(accept_loss)\("
 )
 
 
@@ -124,7 +125,8 @@ def of_mirror_states():
 def under_next():
     """Each id with each command that assess prints for it under next."""
     yield from {**assess._NEXT, **site_status._NEXT}.items()
-    yield from ((code, one) for code in STRAYS for one in source().commands(*source().defined["strays", "steps"]))
+    steps = source().commands(*source().defined["strays", "steps"])
+    yield from {(code, one) for code in STRAYS for one in steps} - {("stream_left_over", "nats stream edit")}
     names = {"_QUORUM_LOST": "meta_quorum_lost", "left_out": "survivor_left_out", "_unfinished_runs": assess.HELD}
     for branch in (one for one in ast.walk(source().defined["assess", "_next"][1]) if isinstance(one, ast.If)):
         condition = ast.unparse(branch.test)

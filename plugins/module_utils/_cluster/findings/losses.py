@@ -298,10 +298,9 @@ def _finding(
     if now is None and unlisted:
         detail += f" The stream may be on {unlisted}, which returned no stream list."
     end = max(one.earlier.state.last_seq for one in losses)
-    accept = commands.run("assess", {"assess_given_up": [before.label]})
-    give_up = f"If this was intentional, accept the loss: {accept}."
-    if any(commands.in_set(one.earlier.path) for one in losses):
-        give_up += " Retention keeps its last backup until you list the stream in backup_given_up."
+    # For a missing stream, the backup runbook also releases the protected set.
+    releases = now is None and any(commands.in_set(one.earlier.path) for one in losses)
+    give_up = f"If this was intentional, accept the loss: {commands.accept_loss(before.label, release=releases)}."
     if backup is None:
         detail += (
             f" No backup contains {'the lost messages' if worst.affected else 'them'}."

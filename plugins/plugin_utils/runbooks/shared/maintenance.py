@@ -171,12 +171,12 @@ def look_again(ask: Ask, own: MaintenanceVariables, facts: MaintenanceFacts) -> 
     comparison.compare(ask, own, facts)
 
 
-def conclude(verb: str, facts: MaintenanceFacts, *, planned: str, done: str, nothing: str) -> Draft:
-    """The report, with one of the three sentences."""
+def conclude(verb: str, facts: MaintenanceFacts, *, planned: str, done: str, nothing: str, **chosen: object) -> Draft:
+    """The report, with one of the three sentences. `chosen`: further variables that the confirmed run needs."""
     decision = facts.get("decision", {})
     servers = facts.get("servers") or facts.get("asked") or []
     again = {f"{verb}_servers": servers}
-    go_on = commands.run(verb, {**again, f"{verb}_confirm": servers})
+    go_on = commands.run(verb, {**again, **chosen, f"{verb}_confirm": servers})
     report = drafts.of_run(verb, facts, again, list(facts.get("steps") or ()), servers=servers)
     report["changed"] = bool(report["results"])
     after = ran(facts.get("after"))

@@ -105,6 +105,7 @@ class Stream(Group, total=False):
     last_seq: int
     storage: str
     bytes: int
+    version: str
     consumers: list[Consumer]
 
 

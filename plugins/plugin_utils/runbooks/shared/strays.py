@@ -26,6 +26,7 @@ _ORPHANED = "stream_left_over"
 STRAYS = ("stream_copy_ahead", _ORPHANED)
 #: With one of these findings, some messages exist only on a replica that clients may not see.
 DIVERGED = (*STRAYS, "stream_copies_differ")
+_KEEP_BY_RESTORE = "replace it as below, and then restore the safety backup of that run."
 
 
 def place(own: BaseVariables) -> str:
@@ -78,7 +79,9 @@ def _of_server(
     found = [_restore(path, alike[key], elsewhere) for key in sorted(alike)]
     for one in strays:
         if one not in wanted:
-            keep = commands.rebuild_replicas(one["stream"], one["num_replicas"])
+            # The server of an orphaned replica ignores the meta log, so only a restore gets through to it.
+            orphaned = one["finding"] == _ORPHANED
+            keep = _KEEP_BY_RESTORE if orphaned else commands.rebuild_replicas(one["stream"], one["num_replicas"])
             found += [
                 (
                     f"# {one['name']} has at least as many messages as the salvaged replica. To keep the live stream: "
