@@ -13,8 +13,10 @@ import pytest
 from integration import rounds
 from integration.advice import commands, in_terminal
 from integration.cluster import kit
+from integration.site import mirror_kit
 from servers import Cluster, Server, wait_for
 from servers.binaries import nats_server
+from servers.sites import Sites
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -211,13 +213,16 @@ def test_a_survivor_that_starts_alone(make_cluster: Any, apps: list[kit.App]) ->
 
 
 @pytest.mark.slow
-def test_a_mirror_that_does_not_reach_its_origin(make_cluster: Any, apps: list[kit.App], tmp_path: Any) -> None:
-    cluster = make_cluster()
-    app = kit.client(apps, cluster)
-    app.stream("M", 3, subjects=[], mirror={"name": "A"})
-    remedy = wait_for(lambda: remedies(cluster).get("stream_origin_unreachable APP > M"), 90, "the finding")
-    app.stream("A", 3)
-    app.fill("A", 5)
-    in_terminal(cluster, *commands(remedy), tmp_path)
-    ended(cluster, "stream_origin_unreachable")
-    rounds.wait_messages(cluster, "M", 5)
+def test_a_mirror_that_does_not_reach_its_origin(server_version: str, tmp_path: Any) -> None:
+    with Sites(server_version, size=3) as sites:
+        cluster = sites.standby
+        rounds.create_stream(sites.origin, "A")
+        rounds.publish(sites.origin, "A.x", b"1", b"2")
+        sites.link.cut()
+        rounds.create_stream(cluster, "M", num_replicas=3, mirror={"name": "A", "external": {"api": "$JS.A.API"}})
+        cluster.settle()
+        remedy = remedies(cluster)["stream_origin_unreachable APP > M"]
+        mirror_kit.resume(sites)
+        in_terminal(cluster, *commands(remedy), tmp_path)
+        ended(cluster, "stream_origin_unreachable")
+        rounds.wait_messages(cluster, "M", 2)

@@ -433,7 +433,15 @@ def test_both_choices_for_a_stream_that_went_on(cluster, app, books, code, choic
     assert "50 messages" in finding["remedy"]
     assert ("nats stream edit" in str(operator.next)) == (code == "stream_copy_ahead")
     paste(books, cluster, operator.next)
-    operator.run(*commands(next(one for one in operator.next if choice in one)))
+    (command,) = commands(next(one for one in operator.next if choice in one))
+    if code == "stream_left_over":
+        # The orphan equals the salvaged backup, and can respond before the leader.
+        assert books.paste(command).report["outcome"] != "nothing_to_do"
+        assert f"Stop {NEWER}, move its store aside" in str(operator.next)
+        cluster.lose_disks(NEWER)
+        cluster.settle("BUSY")
+        assert (operator.findings(code), oracle.dump(cluster, "BUSY")) == ([], live)
+    operator.run(command)
     cluster.settle("BUSY")
     assert operator.findings("stream_copy_ahead", "stream_left_over", "stream_copies_differ") == []
     if choice == "To replace":

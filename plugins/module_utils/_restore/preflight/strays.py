@@ -56,6 +56,13 @@ async def clear_strays(js: JetStream, job: RestoreJob) -> RestoreResult | None:
         return None
     # Otherwise the restore replaces the stream that the cluster has, with a safety backup.
     deletes = found.left_over and not found.used
+    if found.left_over and found.used and job.listed and job.listed.state.messages and _is(job.listed, found):
+        raise RestoreError(
+            f"Cannot restore stream {name}: an orphaned replica responds in place of the live stream. "
+            f"{found.values['detail']} Salvage and remove that replica first. The assess runbook prints the steps.",
+            error="stray_copy",
+            values={"stray_copies": [found.values]},
+        )
     if found.known and not (options.on_conflict == "replace" or (options.replaces(None) and not found.used)):
         if deletes and options.on_conflict == "fail":
             raise ConflictError(

@@ -26,7 +26,6 @@ _ORPHANED = "stream_left_over"
 STRAYS = ("stream_copy_ahead", _ORPHANED)
 #: With one of these findings, some messages exist only on a replica that clients may not see.
 DIVERGED = (*STRAYS, "stream_copies_differ")
-_KEEP_BY_RESTORE = "replace it as below, and then restore the safety backup of that run."
 
 
 def place(own: BaseVariables) -> str:
@@ -71,17 +70,23 @@ def _of_server(
         f"# Leave {server} running. If its store is on another host, copy it here and set store_dir to the copy.",
         commands.module("jetstream_salvage", options),
     ]
+    # Its server ignores changes of the live stream, and responds in its place.
+    shadowing = [one for one in strays if one["finding"] == _ORPHANED and one["live_messages"]]
+    empty_store = (
+        f"# Back up the streams that only {server} has. Stop {server}, move its store aside, and start it. Those "
+        "streams are empty until you restore them."
+    )
     # A stream that has gone on for long is worth more than the copy. Only a person can choose.
     wanted = [one for one in strays if one["messages"] > one["live_messages"] or not one["live_messages"]]
     alike: dict[tuple[str, int], list[StrayCopy]] = {}
     for one in wanted:
         alike.setdefault((one["account"], one["num_replicas"]), []).append(one)
-    found = [_restore(path, alike[key], elsewhere) for key in sorted(alike)]
+    found = [empty_store] if shadowing else []
+    found += [_restore(path, alike[key], elsewhere) for key in sorted(alike)]
     for one in strays:
         if one not in wanted:
-            # The server of an orphaned replica ignores the meta log, so only a restore gets through to it.
-            orphaned = one["finding"] == _ORPHANED
-            keep = _KEEP_BY_RESTORE if orphaned else commands.rebuild_replicas(one["stream"], one["num_replicas"])
+            rebuild = commands.rebuild_replicas(one["stream"], one["num_replicas"])
+            keep = "do nothing more." if one in shadowing else rebuild
             found += [
                 (
                     f"# {one['name']} has at least as many messages as the salvaged replica. To keep the live stream: "
