@@ -289,8 +289,8 @@ def _unprotected(picture: Picture, backups: Backups, stored: t.Collection[tuple[
 def _has_snapshots(picture: Picture, stream: Stream) -> bool:
     if stream.get("storage") != "memory":
         return True
-    if "version" in stream:  # an account sees no servers
-        return Line.of(stream["version"]).memory_snapshots
+    if own := dict(stream).get("version"):  # only in the view of an account, which sees no servers
+        return Line.of(str(own)).memory_snapshots
     versions = {one["name"]: one["version"] for one in picture.get("servers") or () if one["alive"]}
     relevant = [version for name, version in versions.items() if name == stream.get("leader")] or versions.values()
     return all(Line.of(version).memory_snapshots for version in relevant)

@@ -105,7 +105,6 @@ class Stream(Group, total=False):
     last_seq: int
     storage: str
     bytes: int
-    version: str
     consumers: list[Consumer]
 
 
