@@ -35,3 +35,8 @@ def test_the_safety_backup_of_a_sourcing_stream():
 )
 def test_the_merge_of_a_recreated_sourcing_stream():
     replay("recreated-sourcing-stream", "unseen_follower")
+
+
+@pytest.mark.xfail(strict=True, raises=Fault, reason="A merge can warn of a skipped key that a source then overwrites.")
+def test_the_merge_of_a_sourcing_bucket():
+    replay("overwritten-by-source", "never_delivered")
