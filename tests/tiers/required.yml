@@ -166,6 +166,7 @@ ci:
   - integration/known_issues/test_shard_metrics.py
   # Expiry, wildcard subjects, and failures after a change.
   - integration/restore/test_expiry.py::test_all_messages_have_expired[max_age]
+  - integration/runbooks/test_gone_anyway.py::test_backup_and_assess_agree
   - integration/restore/test_wildcard_subjects.py::test_replacing_the_wildcard_stream[*.audit.>]
   - integration/restore/test_changed_on_failure.py::test_a_replacement_that_fails_after_the_deletion[account_restore-APP]
   - integration/topologies/test_home_cluster.py::test_restore_replace_and_merge[1]
