@@ -12,8 +12,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note, details, located
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of, is_transient
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import remaining
 
 from .report import Draft, Json, Loss, Warnings, sentence_of
 from .shared import cluster, comparison, drafts, restoring, saved_state
@@ -288,13 +291,13 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
         backup = stored.get(key)
         alive = live.get(key) if key not in replaced else None
         now = alive or backup
-        entry: Loss = {"account": key[0], "stream": key[1], "messages": int(one.get("messages") or 0)}
+        # What a queue had already delivered, or what has expired since, is no loss.
+        kept = remaining(of_entry({"consumers": (), **one}), None, int(cluster.get("taken", 0) * SECOND))
+        entry: Loss = {"account": key[0], "stream": key[1], "messages": kept}
         if now is None:
             found.append({**entry, "reason": "no backup; listed in the saved cluster state"})
             continue
-        missing = int(one.get("last_seq") or 0) - int(now["last_seq"])
-        # What a queue had already delivered, or a limit had removed, is no loss.
-        missing = min(missing, one.get("messages", missing))
+        missing = min(int(one["last_seq"]) - int(now["last_seq"]), kept)
         if missing > 0:
             since = backup.get("current_at") or backup.get("started_at") if backup and not alive else None
             where = "missing from the end of the live stream" if alive else "published after the backup"

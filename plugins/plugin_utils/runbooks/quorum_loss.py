@@ -173,18 +173,18 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         for key, one in loss.by_stream(loss.recoveries(facts, "previews_held")).items():
             decision["plan"] += loss.kept_changes(key, one)
     elif saved and not decision["led"]:
-        decision["plan"] += _saved_changes(ask, own, picture)
+        decision["plan"] += _saved_changes(ask, own, facts)
     return decision
 
 
-def _saved_changes(ask: Ask, own: Variables, picture: Picture) -> list[Step]:
+def _saved_changes(ask: Ask, own: Variables, facts: Facts) -> list[Step]:
     """Without a meta leader, only the saved cluster state shows how the lost streams differ from their backups."""
     try:
         state = saved_state.read(ask, own)
     except InputError:
         return []  # The repair takes the changes from the meta group.
-    live = {(one["account"], one["stream"]) for one in picture.get("streams") or ()}
-    backups = newest_backups({"cluster": picture, "backups": stored_backups(ask, own)})
+    live = {(one["account"], one["stream"]) for one in facts["cluster"].get("streams") or ()}
+    backups = newest_backups(facts)
     found = saved_state.changes_since({key: one for key, one in backups.items() if key not in live}, state)
     return [step for key, changes in sorted(found.items()) for step in loss.kept_changes(key, {"changes": changes})]
 

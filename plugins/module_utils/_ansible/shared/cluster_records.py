@@ -38,7 +38,8 @@ def _summary_of(stream: State, definition: Definition | None) -> Json:
         {"consumer": name, "config": one.config, "created": format_ns(one.created)}
         for name, one in definition.consumers.items()
     ]
-    return {**found, "config": definition.config, "created": format_ns(definition.created), "consumers": consumers}
+    times = {"created": format_ns(definition.created), "last_ts": format_ns(stream.last_ts)}
+    return {**found, **times, "config": definition.config, "consumers": consumers}
 
 
 class ClusterRecords:
