@@ -388,12 +388,13 @@ def test_hold_wins(make_supervised: Any, apps: list[kit.App], tmp_path: Path, ho
     rounds.backup_account(cluster, tmp_path / "APP")
     cluster.hold("n4")
     options = {"path": str(tmp_path / "APP"), "placement": {"tags": ["only:n1"]}}
-    app, deleted = Eager(cluster, config, publishes=how != "first"), threading.Event()
+    app = Eager(cluster, config, publishes=how != "first")
+    # Two create requests compare the configuration with the meta group.
+    requests = iter(("compare", "compare", "delete", "create"))
 
     def first() -> None:
-        if deleted.is_set():
+        if next(requests) == "create":
             wait_for(lambda: app.once() or own.api("STREAM.INFO.ONE").get("state"), 30, "the application's stream")
-        deleted.set()
 
     def offline() -> bool:
         with contextlib.suppress(nats.errors.TimeoutError):
@@ -407,7 +408,7 @@ def test_hold_wins(make_supervised: Any, apps: list[kit.App], tmp_path: Path, ho
         result = kit.run("account_hold", cluster, "app", **options)
         app.once()
     else:
-        with before_each(cluster, r"STREAM\.(DELETE|CREATE)\.ONE ", first, times=2) as login:
+        with before_each(cluster, r"STREAM\.(DELETE|CREATE)\.ONE ", first, times=4) as login:
             result = run_module("jetstream_account_hold", {**login, **options})
     if how == "first, publishes":
         assert "on_conflict: merge" in rounds.of(result, "ONE")["reason"], result

@@ -181,7 +181,7 @@ class _Holding:
         unread = tuple(one for one in known.unread if one not in stored and not is_generated(one))
         since = Redefinition(manifest, dataclasses.replace(known, unread=unread))
         warnings = tuple(since.warnings(keeps_creation_time=self._js.line.keeps_creation_time))
-        if self._check:
+        if self._check and found.status != "failed":
             expiry = await self._expiry(manifest, known)
             found, warnings = dataclasses.replace(found, expiry=expiry.values()), (*warnings, *expiry.notes())
         return dataclasses.replace(found, changes=since.changes, changes_complete=state != SILENT, warnings=warnings)
