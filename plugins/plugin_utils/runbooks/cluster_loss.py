@@ -290,6 +290,8 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
             continue
         backup = stored.get(key)
         alive = live.get(key) if key not in replaced else None
+        if alive and backup and alive.get("created") != one.get("created") and alive["last_seq"] < backup["last_seq"]:
+            alive = None  # The sequences of a recreated stream say nothing about the lost one.
         now = alive or backup
         # What a queue had already delivered, or what has expired since, is no loss.
         kept = remaining(of_entry({"consumers": (), **one}), None, int(cluster.get("taken", 0) * SECOND))

@@ -103,6 +103,7 @@ class Stream(Group, total=False):
     stream: str
     messages: int
     last_seq: int
+    created: str
     storage: str
     bytes: int
     consumers: list[Consumer]
