@@ -54,7 +54,7 @@ def test_an_ordinary_account_survives_two_losses(seed, servers):
 # In release 1.2.0, cluster_loss reports a drained queue as lost (1, 15), and node_loss undoes deployments (5, 6, 8).
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("seed", [1, 15, 5, 6, 8])
+@pytest.mark.parametrize("seed", [1, 15, 5, 6, 8, 910005])
 def test_a_repair_after_deployments(seed):
     case = draw(seed, family="deployments")
     twins, error = play(case, collections_path())

@@ -112,13 +112,11 @@ class MergePlan:
         return not remaining(before, state_of(info), time_ns(info.answered_at))
 
     @property
-    def _is_complete(self) -> bool:
-        return self.choice.selected == self.choice.held.count and not self.choice.removed
-
-    @property
     def _would_still_look_lost(self) -> bool:
-        """Only the messages show that keys were overwritten, so backups report a loss while sequences are reused."""
-        return self._is_complete and traits_of(self.config).mergeable and not self.is_obsolete
+        """Reused sequences look like a loss, even if all keys were overwritten or the user accepts a lower limit."""
+        return (
+            self.choice.selected == self.choice.held.count and traits_of(self.config).mergeable and not self.is_obsolete
+        )
 
     @property
     def lost(self) -> list[ConsumerRecord]:
@@ -148,6 +146,7 @@ class MergePlan:
     def record(self, target: str) -> MergeRecord:
         """For the merge log. It has no time yet."""
         stored = self.question.stored
+        complete = self.choice.selected == self.choice.held.count and not self.choice.removed
         redelivered = self.returning.joined(self.redelivered) if self.consumers.redeliver else Ranges()
         return MergeRecord(
             target,
@@ -158,7 +157,7 @@ class MergePlan:
             recreated=self.consumers.recreated,
             returned=self.returning.moved(-stored.shift),
             redelivered=redelivered.moved(-stored.shift),
-            complete_until=(time_ns(stored.snapshot.state.last_ts) or stored.backup.newest) if self._is_complete else 0,
+            complete_until=(time_ns(stored.snapshot.state.last_ts) or stored.backup.newest) if complete else 0,
         )
 
     async def with_live(self, live: Live) -> MergePlan:
