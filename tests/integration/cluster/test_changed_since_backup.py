@@ -316,11 +316,13 @@ def test_quorum_loss_keeps_a_deployment(app: Application, tmp_path: Path) -> Non
     runbooks, dead = Runbooks(app.cluster, tmp_path), ["n2", "n3"]
     assert runbooks.run("backup").code == 0
     deploy(app)
+    app.publish("EVENTS.x", "EVENTS.x")
     runbooks.run("assess")
     for name in dead:
         app.cluster.node(name).kill()
     done = runbooks.run("quorum_loss", quorum_loss_dead=["n2", "BXScrY9i"], quorum_loss_confirm_dead=dead)
     assert done.code == 0, done.output
+    assert [one["messages"] for one in done.report["lost"]] == [2], done.output
     assert "consumer refunds" in json.dumps(done.report["plan"]), done.output
     assert_deployed(app)
 
