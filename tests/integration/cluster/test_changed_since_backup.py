@@ -99,8 +99,9 @@ class Application:
 
 
 @pytest.fixture
-def app(make_cluster: Any, apps: list[kit.App]) -> Application:
-    found = Application(make_cluster(size=3, tags=kit.tags(3)), apps)
+def app(make_cluster: Any, apps: list[kit.App], request: Any) -> Application:
+    size = getattr(request, "param", 3)
+    found = Application(make_cluster(size=size, tags=kit.tags(size)), apps)
     found.stream("EVENTS", retention="interest", max_msgs=100)
     found.consumer("EVENTS", "billing")
     found.publish(*["EVENTS.x"] * 5)
@@ -339,3 +340,27 @@ def test_a_restore_reports_the_changes_that_it_reverts(app: Application, tmp_pat
         warning = kit.warned(done.report, cause="newer_than_backup", stream="EVENTS")
         assert all(one in warning for one in ("refunds.>", "1000", "consumer refunds", "max_deliver")), done.output
     assert app.ask("STREAM.INFO.EVENTS")["config"]["max_msgs"] == 100
+
+
+@pytest.mark.min_server("2.15")
+@pytest.mark.parametrize("app", [5], indirect=True)
+def test_stale_survivors_do_not_undo_a_deployment_in_the_backup(app: Application, tmp_path: Path) -> None:
+    cluster, dead = app.cluster, ["n3", "n4", "n5"]
+    app.client.stream("SHARED", 5)
+    app.client.fill("SHARED", 2)
+    cluster.settle("SHARED")
+    kit.not_leader(cluster, "n1", "n2")
+    for node in cluster.nodes[:2]:
+        node.stop()
+    app.client.fill("SHARED", 2)
+    deploy(app)
+    runbooks = Runbooks(cluster, tmp_path, quorum_loss_accept_stale=True, quorum_loss_given_up=["APP > SHARED"])
+    assert runbooks.run("backup").code == 0
+    cluster.kill()
+    for node in cluster.nodes[:2]:
+        node.start(wait=False).wait_listening()
+    done = runbooks.run("quorum_loss", quorum_loss_dead=dead, quorum_loss_confirm_dead=dead)
+    assert ("APP > EVENTS", "restored") in [(one["object"], one["status"]) for one in done.report["results"]], (
+        done.output
+    )
+    assert_deployed(app)

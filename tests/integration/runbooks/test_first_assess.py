@@ -106,7 +106,7 @@ def test_next_restores_the_quorum(make_cluster: Any, apps: list[kit.App], tmp_pa
     (finding,) = operator.findings("meta_quorum_lost")
     assert finding["remedy"].endswith(*operator.next)
     done = operator.run_next("quorum_loss")
-    assert [(one["stream"], "sequence 20" in one["reason"]) for one in done.report["lost"]] == [("ONE", True)]
+    assert [(one["stream"], one["messages"]) for one in done.report["lost"]] == [("ONE", 7)]
     assert (app.lost("A"), app.lost("ONE")) == ([], list(range(20, 27)))
     assert operator.findings("meta_quorum_lost", "member_dead", "stream_behind") == []
 

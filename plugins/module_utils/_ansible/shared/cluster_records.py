@@ -32,6 +32,7 @@ _ACCEPTED = s.record({"given_up": s.listed(s.text)})
 def _summary_of(stream: State, definition: Definition | None) -> Json:
     """The parts of a stream's entry in the saved cluster state that runbooks compare with backups."""
     found = {name: getattr(stream, name) for name in ("account", "stream", "messages", "last_seq")}
+    found["last_ts"] = format_ns(stream.last_ts)
     if definition is None:
         return found
     consumers = [

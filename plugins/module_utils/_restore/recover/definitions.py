@@ -134,6 +134,12 @@ def _added_to(known: Definition, replacement: Definition) -> Definition:
     return Definition(config, {**known.consumers, **declared}, known.created)
 
 
+def over_stale(known: Definition, stale: Definition) -> Definition:
+    """`known`, for a meta group that is older. Only consumers that were created later are taken from it."""
+    later = {name: one for name, one in stale.consumers.items() if one.created > known.taken}
+    return dataclasses.replace(known, consumers={**later, **known.consumers})
+
+
 def _listed(
     info: StreamInfo, consumers: t.Iterable[ConsumerInfo], silent: t.Collection[str], known: Definition
 ) -> Definition:

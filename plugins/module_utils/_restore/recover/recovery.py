@@ -259,7 +259,10 @@ class Recovery:
     async def _replace(self, name: str, live: t.Mapping[str, StreamInfo]) -> Recovered:
         manifest, directory = self._known[name], self._directory(name)
         verdict = self._verdicts.get(name, Decision("restore"))
-        since = Redefinition(manifest, await self._definition(name, verdict))
+        definition = await self._definition(name, verdict)
+        if any(recreated.is_stale_replica(one, live.get(other)) for other, one in self._known.items()):
+            definition = definitions.over_stale(definitions.last_known(manifest, self._saved.get(name)), definition)
+        since = Redefinition(manifest, definition)
         status, reason = "would_restore" if self._check else "restored", _STUCK if verdict.stuck else ""
         done = self._of(name, status, live, reason=reason, changes=since.changes)
         if verdict.stuck and self._check:
