@@ -146,6 +146,7 @@ def fails(
     check: bool = False,
     env: dict[str, str] | None = None,
     preexec: Callable[[], None] | None = None,
+    changed: bool = False,
 ) -> dict[str, Any]:
     """Run a module that must fail with the code `error` and a message with all of `words`; return its result."""
     if preexec:
@@ -154,7 +155,7 @@ def fails(
         result = run_here(module, args, check=check, env=env)
     assert result.get("failed") is True, result
     assert result["error"] == error, result
-    assert result["changed"] is False, result
+    assert result["changed"] is changed, result
     assert "exception" not in result, result
     for word in words:
         assert word in result["msg"], (word, result["msg"])

@@ -32,6 +32,7 @@ ALLOWED = {
         "_ansible/module.py:",
         "_nats/options.py:",
         "_base/owners.py:who_denies",
+        "_restore/recover/hold.py:_expiry",
         "_store/place.py:doubts",
     ),
     "Using the path then fails, or is refused.": (

@@ -135,7 +135,9 @@ def test_one_that_is_missing(module: str, subject: str, server: Server, tmp_path
             result = run_here(f"jetstream_{module}", args)
             assert result["error"] == "permission_denied", result
         else:
-            result = fails(f"jetstream_{module}", {**args, **NO_TIMEOUTS}, "permission_denied")
+            sent = module.endswith("_restore") and subject.endswith("CONSUMER.LIST.*")
+            result = fails(f"jetstream_{module}", {**args, **NO_TIMEOUTS}, "permission_denied", changed=sent)
+            assert not sent or "ONE" in oracle.stream_names(server)
         stem = re.escape(subject.rstrip("*>")).lower()
         assert re.search(stem, result["msg"].lower()), result["msg"]
         assert "docs/permissions.md" in result["msg"]
