@@ -200,8 +200,8 @@ async def list_names(api: JetStream, picture: Picture, account: str, peer: str) 
     }
     # Each list request waits 4 s for the dead server.
     kinds = await asyncio.gather(*(ephemeral_among(api, name, names) for name, names in absent.items()))
-    ephemeral = frozenset((account, name, one) for name, (proven, _) in zip(absent, kinds) for one in proven)
-    presumed = frozenset((account, name, one) for name, (_, guessed) in zip(absent, kinds) for one in guessed)
+    ephemeral = frozenset((account, name, one) for name, (proven, _guessed) in zip(absent, kinds) for one in proven)
+    presumed = frozenset((account, name, one) for name, (_proven, guessed) in zip(absent, kinds) for one in guessed)
     return AccountNames(account, streams, consumers, ephemeral, presumed)
 
 
