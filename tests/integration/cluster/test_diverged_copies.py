@@ -154,7 +154,7 @@ def test_traffic_is_no_difference(make_cluster: Any) -> None:
             try:
                 for message in await subscription.fetch(5, timeout=1):
                     await message.ack()
-            except nats.errors.TimeoutError:
+            except (nats.errors.TimeoutError, asyncio.TimeoutError):  # an empty fetch raises either
                 continue
 
     async def both() -> None:
