@@ -56,9 +56,10 @@ async def clear_strays(js: JetStream, job: RestoreJob) -> RestoreResult | None:
         return None
     # Otherwise the restore replaces the stream that the cluster has, with a safety backup.
     deletes = found.left_over and not found.used
-    if found.left_over and found.used and job.listed and job.listed.state.messages and _is(job.listed, found):
+    # Either can win the race to respond, so neither the comparison nor a safety backup would be reliable.
+    if found.left_over and found.values["live_messages"] and not (options.discards or options.on_conflict == "skip"):
         raise RestoreError(
-            f"Cannot restore stream {name}: an orphaned replica responds in place of the live stream. "
+            f"Cannot restore stream {name}: an orphaned replica can respond in place of the live stream. "
             f"{found.values['detail']} Salvage and remove that replica first. The assess runbook prints the steps.",
             error="stray_copy",
             values={"stray_copies": [found.values]},
