@@ -23,7 +23,7 @@ from servers.server import Endpoint
 
 _WORD = r"""(?:'[^']*'|"[^"]*"|[^\s'"])+?"""
 _COMMAND = re.compile(
-    rf"(?:ansible-playbook|ansible \S+ -m|nats (?:stream|consumer)|df -h)(?: {_WORD})+?(?=[.,)]+(?: |$)|$| +#)"
+    rf"(?:ansible-playbook|ansible \S+ -m|nats (?:stream|consumer)|df)(?: {_WORD})+?(?=[.,)]+(?: |$)|$| +#)"
 )
 _CURSOR_REQUEST = b"\x1b[6n"
 

@@ -63,7 +63,7 @@ def check_disk(server: Server) -> str:
 
 
 def _df(server: Server) -> str:
-    return f"df -h {shlex.quote(server.store_dir)}" if server.store_dir else "df -h on its store_dir"
+    return f"df -h {shlex.quote(server.store_dir)}" if server.store_dir else "df -h"
 
 
 def writes_stopped(picture: Picture) -> bool:
