@@ -78,6 +78,7 @@ async def _transfer(
     try:
         early = await worker.call(check) if needs_report(state) else None
         after = await ask_again(js, name, state, early)
+        await js.servers.wait_for_clusters()
     except BaseException:
         snapshot.writer.abandon()
         raise

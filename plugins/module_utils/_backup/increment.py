@@ -113,6 +113,7 @@ async def take_increment(
             sources=tuple(vars(one) for one in sources),
         )
         taken = format_time(moment.time_ns, 6)
+        await js.servers.wait_for_clusters()
         about = dataclasses.replace(
             manifest,
             config=config,

@@ -31,6 +31,8 @@ _REQUEST = b'{"limit":1}'
 QUIET = 1.0
 # The same within one cluster that does not advertise its servers, beyond four times the delay of the first response.
 _NEAR = 0.25
+# A round trip between continents.
+_FAR = 0.3
 _LONGEST = 30.0
 
 
@@ -122,6 +124,7 @@ class Survey:
         self.found: dict[str, Server] = {}
         #: The clusters that have responded. More than one make a super-cluster.
         self.clusters: set[str] = set()
+        self._far_until = 0.0
 
     def _connected(self) -> Line:
         return Line.of(str(self._connection.info.get("version", "")))
@@ -138,6 +141,12 @@ class Survey:
         self._lines.clear()
         if may_ask and (clustered or linked):
             await self._ask(self._home)
+            self._far_until = time.monotonic() + _FAR
+
+    async def wait_for_clusters(self) -> None:
+        """Give distant clusters time to appear in `clusters`. Only a very short run has to wait."""
+        if len(self.clusters) == 1 and not self._everywhere and (left := self._far_until - time.monotonic()) > 0:
+            await asyncio.sleep(left)
 
     async def widen(self, placement: Json) -> None:
         """Also wait for the servers of other clusters, if a placement can lead there."""

@@ -22,16 +22,22 @@ def _neighbours(cluster: Cluster, node: Server) -> Callable[[], list[str]]:
     ]
 
 
-def super_cluster(make_cluster: Any, *sizes: int, **options: Any) -> Cluster:
-    """Clusters C1, C2, … of these sizes, joined by gateways, with one meta group; servers are n1, n2, … throughout."""
+def super_cluster(make_cluster: Any, *sizes: int, via: Any = lambda port: port, **options: Any) -> Cluster:
+    """Clusters C1, C2, … of these sizes, joined by gateways, with one meta group; servers are n1, n2, … throughout.
+
+    `via` maps the port of a gateway to the one that other clusters connect to.
+    """
     homes = [f"C{number}" for number, size in enumerate(sizes, 1) for _count in range(size)]
     ports = free_ports(len(homes))
+    public = {port: f"127.0.0.1:{via(port)}" for port in ports}
     urls: dict[str, list[str]] = {}
     for home, port in zip(homes, ports, strict=True):
-        urls.setdefault(home, []).append(f"nats://127.0.0.1:{port}")
+        urls.setdefault(home, []).append(f"nats://{public[port]}")
     listed = [{"name": home, "urls": found} for home, found in urls.items()]
     extra = {
-        f"n{number}": {"gateway": {"name": home, "listen": f"127.0.0.1:{port}", "gateways": listed}}
+        f"n{number}": {
+            "gateway": {"name": home, "listen": f"127.0.0.1:{port}", "advertise": public[port], "gateways": listed}
+        }
         for number, (home, port) in enumerate(zip(homes, ports, strict=True), 1)
     }
     cluster: Cluster = make_cluster(size=len(homes), start=False, node_extra=extra, **options)
@@ -47,6 +53,7 @@ def join(cluster: Cluster, home: str, tags_of: str = "") -> Server:
     (port,) = free_ports(1)
     name = f"n{len(cluster.nodes) + 1}"
     gateway = {**options.node_extra["n1"]["gateway"], "name": home, "listen": f"127.0.0.1:{port}"}
+    del gateway["advertise"]
     options.node_extra[name] = {"gateway": gateway}
     options.tags[name] = options.tags.get(tags_of, [])
     node = cluster._make_node(name)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ from integration.cluster import kit
 from integration.topologies import shapes
 from servers import Cluster, oracle
 from servers.fixtures import MakeCluster, MakeServer
+from servers.proxy import Proxy
 
 
 class Scene:
@@ -146,6 +148,23 @@ def test_a_cluster_that_is_full_or_gone(make_cluster: MakeCluster, tmp_path: Pat
     assert scene.restore(check=True) == ["cluster_differs"]
     scene.config["max_bytes"] = 4_000_000
     assert (scene.restore(), scene.where()) == (["cluster_differs"], ("C1", 2))
+
+
+@pytest.mark.slow
+def test_a_short_backup_notices_a_distant_cluster(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    with contextlib.ExitStack() as links:
+        cluster = shapes.super_cluster(
+            make_cluster, 2, 3, via=lambda port: links.enter_context(Proxy(port, delay=0.075)).port
+        )
+        home, far = cluster.node("n1"), cluster.node("n3")
+        rounds.create_stream(home, "S")
+        kit.not_leader(cluster, "n3", "n4", "n5")
+        rounds.backup_stream(home, tmp_path / "S", "S")
+        rounds.delete(home, ["S"])
+        for node in cluster.nodes[:2]:
+            node.stop()
+        cluster.wait_ready(60)
+        assert rounds.warned(rounds.restore_stream(far, tmp_path / "S"), "cluster_differs")
 
 
 def test_a_migration_between_single_clusters(
