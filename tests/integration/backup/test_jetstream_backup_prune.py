@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -219,3 +220,21 @@ def test_locked_while_another_runs_and_cleared_when_it_was_killed(server: Server
     assert sets(path) == [first["set"], done["set"]]
     assert [entry.name for entry in path.parent.iterdir()] == ["APP"]
     assert rounds.info(path)["valid"]
+
+
+def test_a_prune_that_fails_halfway_reports_a_change(server: Server, tmp_path: Path) -> None:
+    rounds.create_stream(server, "S")
+    for _night in range(3):
+        rounds.publish(server, "S.a", b"1")
+        backup(server, tmp_path / "APP")
+    # The disk fails when the first removed set gives up its pin.
+    (tmp_path / "sitecustomize.py").write_text(
+        "import sys\n"
+        "def fail(event, args):\n"
+        "    if event == 'os.remove' and str(args[0]).endswith('.pin'):\n"
+        "        raise OSError(5, 'Input/output error')\n"
+        "sys.addaudithook(fail)\n"
+    )
+    env = {"PYTHONPATH": os.pathsep.join([str(tmp_path), *sys.path])}
+    result = run_module("jetstream_backup_prune", {"path": str(tmp_path / "APP"), "keep_last": 1}, env=env)
+    assert (result["failed"], result["changed"], len(sets(tmp_path / "APP"))) == (True, True, 2)
