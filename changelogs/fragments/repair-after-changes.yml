@@ -6,8 +6,11 @@ bugfixes:
   - node_loss - report the losses of a server that is known only by its peer ID, and fence it. Finished jobs and expired
     messages no longer count as lost.
   - assess, node_loss, jetstream_peer_remove - an ephemeral consumer on a dead server is no loss, and blocks no repair.
+  - cluster_loss - count the lost messages of a stream that was recreated, before or after the loss.
+  - Saved cluster states and accepted losses are compared with backups in server time.
 minor_changes:
   - assess and the repairs - the finding ``account_usage_stale`` reports servers that still count a removed peer's data.
   - restore, cluster_loss - warn if the saved cluster state has a newer configuration than the backup.
   - jetstream_account_hold, jetstream_account_recover - add the option ``last_picture`` and the result ``changes``.
-  - jetstream_cluster_info - return the configurations of streams and durable consumers.
+  - jetstream_cluster_info - return the configurations of streams and durable consumers, and ``clock_offset``.
+  - jetstream_account_recover - add the option ``stale_survivors``, which quorum_loss sets for an outdated meta group.

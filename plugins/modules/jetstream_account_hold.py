@@ -50,10 +50,8 @@ options:
         placement.
   last_picture:
     description:
-      - Path to the saved cluster state, an earlier result of M(natsops.jetstream.jetstream_cluster_info). Can also be
-        the URL of a remote repository in which the C(assess) runbook has saved it.
-      - If it is newer than the backup, it supplies the positions of consumers created since the backup, and the
-        configurations that the cluster does not list.
+      - The saved cluster state, as in M(natsops.jetstream.jetstream_account_recover). If it has the current
+        configuration of a changed stream, the module need not wait for the cluster to list it.
     type: path
     version_added: 1.3.0
   temp_path:

@@ -59,9 +59,16 @@ options:
     description:
       - Path to the saved cluster state, an earlier result of M(natsops.jetstream.jetstream_cluster_info). Can also be
         the URL of a remote repository in which the C(assess) runbook has saved it.
-      - If it is newer than the backup, it supplies the positions of consumers created since the backup, and the
-        configurations that the cluster does not list.
+      - If it is newer than the backup, it supplies the positions of consumers created since the backup.
     type: path
+    version_added: 1.3.0
+  stale_survivors:
+    description:
+      - Whether the cluster was rescued from servers that are behind the backup or O(last_picture). Configurations and
+        consumers then come from the newer of these two, not from the cluster.
+      - The module assumes this anyway if one of the selected replicated streams is behind its backup.
+    type: bool
+    default: false
     version_added: 1.3.0
   temp_path:
     description:

@@ -383,7 +383,8 @@ backups:
     expiry:
       description:
         - What would expire in a restore now, as C(expired), C(expired_estimated), C(expires_at) and C(warning_details) of
-          M(natsops.jetstream.jetstream_stream_restore). It ignores per-message TTLs.
+          M(natsops.jetstream.jetstream_stream_restore). It ignores per-message TTLs, and assumes that
+          RV(sets[].clock_offset) still applies.
       type: dict
       returned: with O(newest_only), if anything expires
       version_added: 1.3.0

@@ -187,6 +187,11 @@ taken:
   description: Time of the last status check, in seconds since the epoch.
   returned: success
   type: float
+clock_offset:
+  description: Seconds that the slowest server clock was ahead of the host's clock, which RV(taken) uses.
+  returned: with system account credentials
+  type: float
+  version_added: 1.3.0
 looks:
   description: Number of status checks performed.
   returned: with system credentials

@@ -70,3 +70,9 @@ def _installed(command: list[str], home: str, file: str) -> Path:
             shutil.rmtree(place, ignore_errors=True)
             raise BinaryError(f"{missing}, and {command[0]} cannot install it: {(done.stdout + done.stderr)[-500:]}")
     return place / file
+
+
+def shifted_clock(seconds: float) -> dict[str, str]:
+    """The environment of a process whose wall clock is ahead by so much."""
+    library = from_conda("libfaketime", "0.9.8", "lib/faketime/libfaketime.so.1")
+    return {"LD_PRELOAD": str(library), "FAKETIME": f"{seconds:+}", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}

@@ -24,7 +24,13 @@ from .module import Context, Outcome
 from .shared import sentences
 from .shared.recover import COMMON, placement_of, saved_definitions, with_backups
 
-RECOVER = ArgumentSpec({**COMMON, "wait_timeout": {"type": "float", "default": 60.0}})
+RECOVER = ArgumentSpec(
+    {
+        **COMMON,
+        "wait_timeout": {"type": "float", "default": 60.0},
+        "stale_survivors": {"type": "bool", "default": False},
+    }
+)
 
 
 async def account_recover(context: Context) -> Outcome:
@@ -40,7 +46,16 @@ async def _recover(context: Context, session: Session, backup: Newest, record: R
     older, temp_path = backup.before_losses(), context.params["temp_path"] or ""
     saved = await saved_definitions(context, account)
     recovery = Recovery(
-        session, path, known, record, placement, older=older, saved=saved, check=context.check_mode, temp_path=temp_path
+        session,
+        path,
+        known,
+        record,
+        placement,
+        older=older,
+        saved=saved,
+        stale=context.params["stale_survivors"],
+        check=context.check_mode,
+        temp_path=temp_path,
     )
     streams, consumers = await recovery.run(context.params["wait_timeout"])
     acts = {"restored", "would_restore", "released", "moved", "would_move"}

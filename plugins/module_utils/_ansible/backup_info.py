@@ -159,8 +159,9 @@ def _rows(
             "last_full_check": checked_json(one.checked),
             "last_drill": drilled_json(last_drill(one.backup)),
             **membership(one.backup.path, readers[one.backup.path].known),
-            **(_expiry(one.backup) if with_expiry and one.backup.valid and one.backup.stream else {}),
         }
+        if with_expiry and one.backup.valid and one.backup.stream:
+            entry.update(_expiry(one.backup, readers[one.backup.path]))
         if one_set:
             durable = (each for each in one.backup.consumers if each.config.get("durable_name"))
             entry["durable_consumers"] = {each.name: each.config for each in durable if not each.config.get("sourcing")}
@@ -174,9 +175,11 @@ def _rows(
     return [row for row in rows if row.reader.remains(row.entry["path"])]
 
 
-def _expiry(backup: Backup) -> Json:
+def _expiry(backup: Backup, reader: BackupReader) -> Json:
     """What a restore would report now. Without a meta leader, no restore can be previewed."""
-    found = dataclasses.replace(Expiry.of_state(backup.config, backup.state), consumers=backup.consumers)
+    own = reader.known.get(os.path.dirname(backup.path))
+    offset = own.about.timing.clock_offset if own and own.about else 0
+    found = dataclasses.replace(Expiry.of_state(backup.config, backup.state, offset), consumers=backup.consumers)
     values, warnings = found.values(), details(found.notes())
     return {"expiry": {**values, "warning_details": warnings}} if values or warnings else {}
 

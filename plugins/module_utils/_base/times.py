@@ -101,3 +101,13 @@ def with_both_names(values: Mapping[str, Any]) -> dict[str, Any]:
 def with_long_names(values: Mapping[str, Any]) -> dict[str, Any]:
     """The values, with each time only under its long name."""
     return {name: value for name, value in with_both_names(values).items() if name not in _SHORT.values()}
+
+
+def clock_offset(stamp: str, sent: int, read: int) -> int:
+    """Nanoseconds that a server's clock is now ahead of this host's: the least that a response proves.
+
+    `stamp`: the time in the response. `sent`, `read`: the monotonic times of the exchange. Raises ValueError.
+    """
+    before = time.monotonic_ns()
+    ahead = parse_ns(stamp) - time.time_ns()
+    return max(ahead + before - read, min(0, ahead + time.monotonic_ns() - sent))

@@ -15,6 +15,7 @@ import re
 import time
 import typing as t
 
+from .._base.times import clock_offset
 from .._base.waiting import retried
 from .connection import Connection
 from .errors import (
@@ -82,6 +83,7 @@ class JetStream:
         self.domain = ""
         self.permissions: Json = {}
         self.knows_user = False
+        self._clock_offset = 0
         self.link = Link(self)
         self.own_subjects = OwnSubjects()
 
@@ -283,10 +285,13 @@ class JetStream:
 
         async def ask() -> Json:
             for _time in range(_USER_ASKS):
+                sent = time.monotonic_ns()
                 message = await self.connection.request(subject, timeout=2.0)
                 answer = read_answer(message.data, "user info", subject, USER)
-                sender, own = (answer.get("server") or {}).get("id"), self.connection.info.get("server_id")
-                if not (sender and own) or sender == own:
+                sender, own = answer.get("server") or {}, self.connection.info.get("server_id")
+                if not (sender.get("id") and own) or sender["id"] == own:
+                    with contextlib.suppress(ValueError):
+                        self._clock_offset = clock_offset(str(sender.get("time")), sent, time.monotonic_ns())
                     return answer.get("data") or {}
             return {}
 
@@ -296,6 +301,10 @@ class JetStream:
             return {}
         self.permissions, self.knows_user = data.get("permissions") or {}, bool(data)
         return data
+
+    def clock_offset(self, streams: t.Iterable[StreamInfo]) -> int:
+        """Nanoseconds that the servers' clock is ahead, by an online stream or else by `user_info`."""
+        return next((one.clock_offset() for one in streams if one.answered_at), self._clock_offset)
 
     async def _is_system_account(self) -> bool:
         account = str((await self.user_info()).get("account", ""))

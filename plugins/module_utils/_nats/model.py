@@ -13,7 +13,7 @@ import dataclasses
 import time
 import typing as t
 
-from .._base.times import format_time, parse_ns
+from .._base.times import clock_offset, format_time
 
 Json = dict[str, t.Any]
 #: With this max_msg_size a stream stores nothing more. It says nothing about the messages that it has.
@@ -120,12 +120,8 @@ class StreamInfo:
         )
 
     def clock_offset(self) -> int:
-        """Nanoseconds that the clock of its leader is now ahead of this host's: the least that the response proves."""
-        if not (self.answered_at and self.exchange):
-            return 0
-        (sent, read), before = self.exchange, time.monotonic_ns()
-        ahead = parse_ns(self.answered_at) - time.time_ns()
-        return max(ahead + before - read, min(0, ahead + time.monotonic_ns() - sent))
+        """Nanoseconds that the clock of its leader is now ahead of this host's."""
+        return clock_offset(self.answered_at, *self.exchange) if self.answered_at and self.exchange else 0
 
     def server_now(self) -> str:
         """The present time on the clock that gives its messages their timestamps."""

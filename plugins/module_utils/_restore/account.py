@@ -212,7 +212,7 @@ class AccountRestore:
         found = inspect(member.path, "none", address=self._address(member.path))
         backup = dataclasses.replace(found, problems=tuple(one for one in found.problems if one.id != "data_missing"))
         intact = backup.valid and backup.manifest and backup.stream == member.name
-        if not intact or needs_data(backup.config, backup.state):
+        if not intact or needs_data(backup.config, backup.state, self._session.js.clock_offset(target.streams.items)):
             return None
         return None if why_rewrite(self._session.js, backup, options) else backup
 

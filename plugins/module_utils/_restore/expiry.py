@@ -26,15 +26,15 @@ from .verify.missing import Content
 _MOST_READ = 32 * 1024 * 1024
 
 
-def needs_data(config: Json, state: StreamState) -> bool:
+def needs_data(config: Json, state: StreamState, clock_offset: int) -> bool:
     """Whether a plan counts the expired messages in the snapshot."""
-    return state.bytes <= _MOST_READ and Expiry.of_state(config, state).estimated
+    return state.bytes <= _MOST_READ and Expiry.of_state(config, state, clock_offset).estimated
 
 
 async def expiry_of(backup: Backup, config: Json, clock_offset: int) -> Expiry:
     """Which messages of a backup have expired now. Raises FormatError and OSError."""
     found = Expiry.of_state(config, backup.state, clock_offset)
-    if not (found.estimated and backup.data and backup.state.bytes <= _MOST_READ):
+    if not (backup.data and needs_data(config, backup.state, clock_offset)):
         return found
     return await in_thread(lambda stop: _counted(found, backup, stop))
 

@@ -143,7 +143,7 @@ class Run:
         job = self._job
         if not job.options.reports_expiry or plan.result.status == "skipped" or (self._merge and self._merge.sending):
             return
-        offset = next((one.clock_offset() for one in job.target.streams.items), 0)
+        offset = self._js.clock_offset(job.target.streams.items)
         if self._merges:
             found = self._merge_plan.expiry(await expiry_of(job.backup, plan.config, offset))
         else:

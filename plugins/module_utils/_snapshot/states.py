@@ -151,6 +151,12 @@ def discontinuity(now: State | None, before: State) -> str:
     return BEHIND if now.last_seq < before.last_seq else ""
 
 
+def is_stale_replica(now: State, before: State) -> bool:
+    """Whether a replicated stream is an older copy of its earlier state. Its servers' meta group is then as old."""
+    older = 0 < (now.first_ts if now.messages else now.last_ts) <= before.last_ts
+    return older and not now.traits.single and now.created <= before.created and 0 < now.last_seq < before.last_seq
+
+
 def loss_since(now: State | None, before: State, at_ns: int) -> str:
     """The `discontinuity`, unless all that it took would be gone anyway. Only this decides what is a loss.
 

@@ -14,15 +14,21 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of, is_transient
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import remaining
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import (
+    BEHIND,
+    State,
+    discontinuity,
+    loss_since,
+    remaining,
+)
 
 from .report import Draft, Json, Loss, Warnings, sentence_of
 from .shared import cluster, comparison, drafts, restoring, saved_state
 from .shared.facts import RestoreRun, Source
 from .shared.modules import CLUSTER_INFO, Ask, has_failed, ran
-from .shared.repository import time_span
+from .shared.repository import state_of, time_span
 from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, SourceBackup
 from .shared.results import Backup, Picture, Server
 from .shared.runbook import Runbook
@@ -288,29 +294,9 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
         key = (str(one["account"]), str(one["stream"]))
         if key[0] not in accounts or key[1] not in selector or is_transient(key[1]):
             continue
-        backup = stored.get(key)
-        alive = live.get(key) if key not in replaced else None
-        if alive and backup and alive.get("created") != one.get("created") and alive["last_seq"] < backup["last_seq"]:
-            alive = None  # The sequences of a recreated stream say nothing about the lost one.
-        now = alive or backup
-        # What a queue had already delivered, or what has expired since, is no loss.
-        kept = remaining(of_entry({"consumers": (), **one}), None, int(cluster.get("taken", 0) * SECOND))
-        entry: Loss = {"account": key[0], "stream": key[1], "messages": kept}
-        if now is None:
-            found.append({**entry, "reason": "no backup; listed in the saved cluster state"})
-            continue
-        missing = min(int(one["last_seq"]) - int(now["last_seq"]), kept)
-        if missing > 0:
-            since = backup.get("current_at") or backup.get("started_at") if backup and not alive else None
-            where = "missing from the end of the live stream" if alive else "published after the backup"
-            found.append(
-                {
-                    **entry,
-                    "messages": missing,
-                    "since": since,
-                    "reason": f"{where}; minimum count, from the saved cluster state",
-                }
-            )
+        stays = key in live and (key not in replaced or facts.get("on_conflict") == "merge")
+        now, at_ns = of_entry(live[key]) if stays else None, int(server_time_of(cluster) * SECOND)
+        found += _lost_of(of_entry(one), stored.get(key), now, at_ns)
     for run in runs:
         for left in restoring.streams_of(run):
             if left["status"] == "skipped" and left.get("cause") == "not_backed_up":
@@ -318,6 +304,25 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
                     {"account": run["source"]["account"], "stream": left["stream"], "reason": str(left["reason"])}
                 )
     return found
+
+
+def _lost_of(saved: State, backup: Backup | None, live: State | None, at_ns: int) -> list[Loss]:
+    """The messages of a saved state that neither the backup nor the live stream has."""
+    kind, kept = loss_since(live, saved, at_ns), remaining(saved, live, at_ns)
+    if not kind:
+        return []
+    entry: Loss = {"account": saved.account, "stream": saved.stream, "messages": kept}
+    stored = state_of(backup) if backup else None
+    if live and kind == BEHIND and not (stored and discontinuity(live, stored)):
+        rest, since, where = live, None, "missing from the end of the live stream"
+    elif backup and stored:
+        rest, since, where = stored, backup.get("current_at") or backup.get("started_at"), "published after the backup"
+    else:
+        return [{**entry, "reason": "no backup; listed in the saved cluster state"}]
+    # Sequences say nothing if the stream was recreated after the backup.
+    missing = kept if saved.first_ts > rest.last_ts > 0 else min(saved.last_seq - rest.last_seq, kept)
+    reason = f"{where}; minimum count, from the saved cluster state"
+    return [{**entry, "messages": missing, "since": since, "reason": reason}] if missing > 0 else []
 
 
 RUNBOOK = Runbook(

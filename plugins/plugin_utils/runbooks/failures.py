@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
 
 from .report import Json, Report, sentence_of
-from .shared.modules import Ask
+from .shared.modules import Ask, FatalError
 
 # The supervisor for Kubernetes raises for every failure itself, and knows the remedy.
 _JUDGED_BY_CALLER = "kubernetes.core."
@@ -24,10 +23,10 @@ def recording(ask: Ask, problems: list[str]) -> Ask:
 
 
 def strict(ask: Ask) -> Ask:
-    """The same function, which raises InputError for a fatal failure. No change may follow one."""
+    """The same function, which raises FatalError for a fatal failure. No change may follow one."""
 
     def stop(cause: str) -> None:
-        raise InputError(cause)
+        raise FatalError(cause)
 
     return _on_fatal(ask, stop)
 

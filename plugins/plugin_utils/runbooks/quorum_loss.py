@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import typing as t
 
@@ -14,6 +13,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import is_stale_replica
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
 from .shared import capacity, cluster, comparison, drafts, expiry, fence, loss, pods, routes, saved_state, verdict
@@ -34,7 +35,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
-from .shared.repository import newest_backups, store_options, stored_backups
+from .shared.repository import newest_backups, state_of, store_options, stored_backups
 from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
 from .shared.statefulset import HOLD, WIPE, StatefulSet
@@ -109,6 +110,7 @@ class Facts(LossFacts, total=False):
     copies: dict[str, Preview]
     rescue_options: Json
     rescue: Rescue
+    stale_survivors: bool
     #: With a leader: the cluster state with what only the dead servers hold.
     holdings: Picture
     #: What the tasks of the role registered.
@@ -149,8 +151,15 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         "accept_stale": own["accept_stale"],
     }
     saved = facts["last_picture"] = comparison.picture_of(ask, own)
+    # Neither must block a rescue. The comparison afterwards reports what cannot be read.
+    state = saved_state.read_if_usable(ask, own)[0] if saved else {}
+    if (place or facts["rescue_options"]["backups"]) and not has_failed(stored := stored_backups(ask, own)):
+        facts["backups"] = stored
+    stale = facts["stale_survivors"] = _has_stale_survivors(facts, state)
     if meta.get("has_quorum") and meta.get("leader"):
-        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True, last_picture=saved)
+        facts["previews"] = loss.each_account(
+            ask, own, ACCOUNT_RECOVER, check=True, last_picture=saved, stale_survivors=stale
+        )
         if not all(one["alive"] for one in meta["members"]):
             # With the sources of the removal, so that both find the same losses.
             sources = {"accounts": own["accounts"], "last_picture": own["last_picture"] or None, **login}
@@ -159,9 +168,6 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     else:
         facts["rescue"] = ask(META_RESCUE, {**facts["rescue_options"], **login}, check=True)
         cluster.need_picture(picture)
-        if place or facts["rescue_options"]["backups"]:
-            with contextlib.suppress(InputError):  # it only predicts what expires, and must not block a rescue
-                facts["backups"] = checked(stored_backups(ask, own))
         facts["copies"] = previews(Machines(ask, own), "copy", picture, cluster.voters(picture))
         if cluster.oldest_version(picture) < (2, 15):
             facts["starts"] = previews(supervisor, "start", picture, off)
@@ -170,19 +176,24 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     decision = decide(facts)
     if decision["action"] == "remove":
         facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, check=True, last_picture=saved)
+    if not decision["led"] or (stale and decision["action"] == "remove"):
+        decision["plan"] += _saved_changes(facts, state)
+    else:
         for key, one in loss.by_stream(loss.recoveries(facts, "previews_held")).items():
             decision["plan"] += loss.kept_changes(key, one)
-    elif saved and not decision["led"]:
-        decision["plan"] += _saved_changes(ask, own, facts)
     return decision
 
 
-def _saved_changes(ask: Ask, own: Variables, facts: Facts) -> list[Step]:
-    """Without a meta leader, only the saved cluster state shows how the lost streams differ from their backups."""
-    try:
-        state = saved_state.read(ask, own)
-    except InputError:
-        return []  # The repair takes the changes from the meta group.
+def _has_stale_survivors(facts: Facts, state: Picture) -> bool:
+    """One account can reveal that for all others."""
+    live = {(one["account"], one["stream"]): one for one in facts["cluster"].get("streams") or ()}
+    earlier = [(key, state_of(one)) for key, one in newest_backups(facts).items()]
+    earlier += [(one.key, one) for one in map(of_entry, state.get("streams") or ())]
+    return any(is_stale_replica(of_entry(live[key]), one) for key, one in earlier if key in live)
+
+
+def _saved_changes(facts: Facts, state: Picture) -> list[Step]:
+    """Without a current meta group, only the saved cluster state shows how lost streams differ from their backups."""
     live = {(one["account"], one["stream"]) for one in facts["cluster"].get("streams") or ()}
     backups = newest_backups(facts)
     found = saved_state.changes_since({key: one for key, one in backups.items() if key not in live}, state)

@@ -60,10 +60,10 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
         options["safety_path"] = own["safety_path"]
     facts["saved_in"] = strays.place(own)
     decision = restoring.preview(ask, own, facts, decide, {**options, **own["options"]})
-    try:
-        facts["reverted"] = saved_state.reverted(facts, saved_state.read(ask, own)) if decision["plan"] else []
-    except InputError as exc:
-        text = f"Cannot check for configuration changes since the backup. {exc}"
+    state, unusable = saved_state.read_if_usable(ask, own) if decision["plan"] else ({}, "")
+    facts["reverted"] = saved_state.reverted(facts, state) if state else []
+    if unusable:
+        text = f"Cannot check for configuration changes since the backup. {unusable}"
         facts["reverted"] = details([Note("not_compared", text, cause="saved_state")])
     return decision
 

@@ -3,6 +3,7 @@
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
+    stale_survivors: "{{ __common_plan.facts.stale_survivors }}"
     placement: "{{ quorum_loss_placement or omit }}"
     store: "{{ quorum_loss_store or omit }}"
     identity_file: "{{ quorum_loss_identity_file or omit }}"

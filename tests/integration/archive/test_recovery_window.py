@@ -17,7 +17,7 @@ from integration import rounds
 from integration.rounds import create_stream, publish
 from servers import oracle
 from servers.ansible import play, run_module
-from servers.packages import from_conda
+from servers.packages import shifted_clock
 
 DAY = 86400
 
@@ -33,8 +33,7 @@ class Host:
         self.server, self.path, self.ahead = server, path, 0
 
     def run(self, module, **options):
-        library = from_conda("libfaketime", "0.9.8", "lib/faketime/libfaketime.so.1")
-        clock = {"LD_PRELOAD": str(library), "FAKETIME": f"{self.ahead:+}", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        clock = shifted_clock(self.ahead)
         login = {} if module.startswith("backup_") else self.server.connection()
         done = run_module(
             f"jetstream_{module}", {**login, "path": self.path, **options}, env=clock if self.ahead else None

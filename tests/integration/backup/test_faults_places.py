@@ -24,7 +24,7 @@ from integration.faults import MIB, fill, hidden, start_and_stall, tree
 from servers import Options, Server, oracle
 from servers.ansible import run_module
 from servers.object_store import SECRET_KEY, ObjectStore
-from servers.packages import from_conda
+from servers.packages import shifted_clock
 from servers.places import NatsBucket
 from servers.proxy import Proxy
 from servers.samples import make_streams
@@ -105,8 +105,7 @@ def expired(token: str) -> str:
 def test_a_wrong_clock_and_an_expired_login(store: ObjectStore, account: Path) -> None:
     login = store.login(ANYTHING)
     arguments: dict[str, Any] = {"path": str(account), "dest": "s3://backups/login", "store": login}
-    library = from_conda("libfaketime", "0.9.8", "lib/faketime/libfaketime.so.1")
-    clock = {"LD_PRELOAD": str(library), "FAKETIME": "+20m", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    clock = shifted_clock(1200)
     wrong = run_module("jetstream_backup_copy", arguments, env=clock)
     assert (wrong["error"], "clock" in wrong["msg"]) == ("store_denied", True), wrong
     arguments["store"] = {**login, "session_token": expired(login["session_token"])}

@@ -25,7 +25,7 @@ from integration.faults import MIB, fill
 from servers import Options, Server, oracle
 from servers.ansible import CHECKOUT, run_module
 from servers.object_store import ObjectStore
-from servers.packages import from_conda
+from servers.packages import shifted_clock
 from servers.samples import make_streams
 
 ADDRESS = "s3://backups/site-a/APP"
@@ -236,8 +236,7 @@ def test_a_clock_that_is_ahead(
 ) -> None:
     """The policy allows 30 days, and not a second more."""
     rounds.backup_account(server, tmp_path / "APP", sets=True, streams=["PLAIN"])
-    library = from_conda("libfaketime", "0.9.8", "lib/faketime/libfaketime.so.1")
-    clock = {"LD_PRELOAD": str(library), "FAKETIME": "+2m", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    clock = shifted_clock(120)
     copy = {"path": str(tmp_path), "dest": "s3://backups/site-a/ahead", "store": logins["copy"]}
     done = run_module("jetstream_backup_copy", {**copy, "lock_days": 30}, env=clock)
     assert done["current"], done

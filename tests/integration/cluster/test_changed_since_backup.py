@@ -248,8 +248,9 @@ def test_a_killed_recovery_keeps_the_changes(app: Application, tmp_path: Path, p
     assert app.take("EVENTS", "billing") == [2, 3, 4, 5]
 
 
+@pytest.mark.parametrize("killed", [False, True])
 def test_changes_apply_to_an_incremental_backup_of_a_stream_that_was_scaled_down(
-    app: Application, tmp_path: Path
+    app: Application, tmp_path: Path, killed: bool
 ) -> None:
     path = tmp_path / "APP"
     app.consumer("EVENTS", "retired")
@@ -262,10 +263,20 @@ def test_changes_apply_to_an_incremental_backup_of_a_stream_that_was_scaled_down
     app.stream("EVENTS", num_replicas=1, description="one replica")
     wait_for(lambda: kit.server_of(app.cluster, "EVENTS") == ["n3"], 60, "only the leader's replica")
     deploy(app)
-    app.lose_server()
+    app.lose_server(killed=killed)
+    assert [one["status"] for one in app.run("hold", path, check=True)["streams"]] == ["would_hold"]
     assert [one["status"] for one in app.run("hold", path)["streams"]] == ["held"]
     app.run("recover", path)
     assert_deployed(app)
+
+
+def test_a_replicated_stream_without_a_leader_is_not_held(app: Application, tmp_path: Path) -> None:
+    app.stream("EVENTS", num_replicas=2)
+    app.cluster.settle("EVENTS")
+    app.run("backup", tmp_path / "APP")
+    app.lose_server(killed=True)
+    assert app.run("hold", tmp_path / "APP")["streams"] == []
+    assert app.ask("CONSUMER.NAMES.EVENTS")["consumers"] == ["billing"]
 
 
 def test_a_stream_that_fits_no_server_keeps_its_changes(app: Application, tmp_path: Path) -> None:
@@ -344,23 +355,66 @@ def test_a_restore_reports_the_changes_that_it_reverts(app: Application, tmp_pat
 
 @pytest.mark.min_server("2.15")
 @pytest.mark.parametrize("app", [5], indirect=True)
-def test_stale_survivors_do_not_undo_a_deployment_in_the_backup(app: Application, tmp_path: Path) -> None:
-    cluster, dead = app.cluster, ["n3", "n4", "n5"]
-    app.client.stream("SHARED", 5)
-    app.client.fill("SHARED", 2)
-    cluster.settle("SHARED")
-    kit.not_leader(cluster, "n1", "n2")
-    for node in cluster.nodes[:2]:
-        node.stop()
-    app.client.fill("SHARED", 2)
-    deploy(app)
-    runbooks = Runbooks(cluster, tmp_path, quorum_loss_accept_stale=True, quorum_loss_given_up=["APP > SHARED"])
+@pytest.mark.parametrize("source", ["backup", "saved state"])
+def test_stale_survivors_do_not_undo_a_known_deployment(app: Application, tmp_path: Path, source: str) -> None:
+    """Only a stream of another account reveals that they are stale."""
+    runbooks = Runbooks(app.cluster, tmp_path, quorum_loss_accept_stale=True, quorum_loss_given_up=["OTHER > SHARED"])
     assert runbooks.run("backup").code == 0
-    cluster.kill()
-    for node in cluster.nodes[:2]:
-        node.start(wait=False).wait_listening()
-    done = runbooks.run("quorum_loss", quorum_loss_dead=dead, quorum_loss_confirm_dead=dead)
+    state = tmp_path / "state.json"
+
+    def save() -> None:
+        state.write_text(json.dumps(kit.run("cluster_info", app.cluster, sample_interval=0)))
+
+    dead = leave_stale_survivors(app, "other", partial(runbooks.run, "backup") if source == "backup" else save)
+    done = runbooks.run(
+        "quorum_loss",
+        quorum_loss_last_picture="" if source == "backup" else str(state),
+        quorum_loss_dead=dead,
+        quorum_loss_confirm_dead=dead,
+    )
     assert ("APP > EVENTS", "restored") in [(one["object"], one["status"]) for one in done.report["results"]], (
         done.output
     )
     assert_deployed(app)
+
+
+@pytest.mark.min_server("2.15")
+@pytest.mark.parametrize("app", [5], indirect=True)
+@pytest.mark.parametrize("finisher", ["module", "runbook"])
+def test_stale_survivors_are_recognized_after_the_rescue(app: Application, tmp_path: Path, finisher: str) -> None:
+    cluster, runbooks = app.cluster, Runbooks(app.cluster, tmp_path)
+    dead = leave_stale_survivors(app, "app" if finisher == "module" else "other", lambda: runbooks.run("backup"))
+    assert kit.run("meta_rescue", cluster, confirmed_dead=dead)["changed"]
+    if finisher == "module":
+        for name in dead:
+            assert kit.run("peer_remove", cluster, peer=name, accept_data_loss=True)["changed"]
+        app.run("recover", runbooks.repository / "APP")
+    else:
+        done = runbooks.run("quorum_loss", quorum_loss_dead=dead, quorum_loss_confirm_dead=dead)
+        assert "refunds" not in json.dumps(done.report["plan"]), done.output
+    assert_deployed(app)
+
+
+def leave_stale_survivors(app: Application, user: str, record: Any) -> list[str]:
+    """n1 and n2 miss a deployment and a message of `user`, which `record` sees. Returns the dead servers."""
+    cluster, home = app.cluster, app.cluster.node("n3")
+
+    async def publish() -> None:
+        async with await oracle.connect(home, user) as client:
+            await client.jetstream().publish("SHARED", b"0")
+
+    oracle.ask(home, "STREAM.CREATE.SHARED", {"name": "SHARED", "num_replicas": 5}, user)
+    cluster.settle(account=user.upper())
+    oracle.run(publish())
+    cluster.settle(account=user.upper())
+    kit.not_leader(cluster, "n1", "n2")
+    for node in cluster.nodes[:2]:
+        node.stop()
+    wait_for(lambda: cluster.stream("SHARED", user.upper()), 60, "a stream leader")
+    oracle.run(publish())
+    deploy(app)
+    record()
+    cluster.kill()
+    for node in cluster.nodes[:2]:
+        node.start(wait=False).wait_listening()
+    return ["n3", "n4", "n5"]

@@ -123,3 +123,34 @@ def test_a_protected_set_is_released_when_its_messages_expire(make_server, tmp_p
     assert "0 messages" not in found["APP > DELETED"]["detail"]
     assert found["APP > DELETED"]["backup"]
     assert protected() == ["DELETED", "RAISED"]
+
+
+@pytest.mark.slow
+def test_cluster_loss_counts_what_only_the_saved_state_has(make_server, tmp_path):
+    server = make_server()
+    books = Runbooks(server, tmp_path, jetstream_accounts=[{"name": "APP", **server.connection("app")}])
+
+    def fill(name, count, **config):
+        rounds.create_stream(server, name, **config)
+        rounds.publish(server, f"{name}.a", *[b"x"] * count)
+
+    fill("OVERTAKEN", 2)
+    fill("RING", 2, max_msgs=4)
+    fill("RENEWED", 9)
+    rounds.ask(server, "STREAM.PURGE.RENEWED")
+    assert books.run("backup").code == 0
+    rounds.delete(server, ["RENEWED"])
+    fill("RENEWED", 4)
+    fill("OVERTAKEN", 3)
+    fill("RING", 5, max_msgs=4)
+    fill("UNSAVED", 2)
+    fill("CACHE", 0, storage="memory", max_age=10**9)
+    books.run("assess")
+    rounds.delete_all(server)
+    fill("OVERTAKEN", 8)
+    fill("RING", 5, max_msgs=4)
+    fill("UNSAVED", 8)
+    for on_conflict in ("skip", "merge"):
+        plan = books.run("cluster_loss", cluster_loss_on_conflict=on_conflict)
+        counts = {one["stream"]: one["messages"] for one in plan.report["lost"]}
+        assert counts == {"OVERTAKEN": 3, "RENEWED": 4, "UNSAVED": 2}, plan.output

@@ -31,16 +31,15 @@ _ACCEPTED = s.record({"given_up": s.listed(s.text)})
 
 def _summary_of(stream: State, definition: Definition | None) -> Json:
     """The parts of a stream's entry in the saved cluster state that runbooks compare with backups."""
-    found = {name: getattr(stream, name) for name in ("account", "stream", "messages", "last_seq")}
-    found["last_ts"] = format_ns(stream.last_ts)
+    found = {name: getattr(stream, name) for name in ("account", "stream", "messages", "first_seq", "last_seq")}
+    found.update({name: format_ns(getattr(stream, name)) for name in ("created", "first_ts", "last_ts")})
     if definition is None:
         return found
     consumers = [
         {"consumer": name, "config": one.config, "created": format_ns(one.created)}
         for name, one in definition.consumers.items()
     ]
-    times = {"created": format_ns(definition.created), "last_ts": format_ns(stream.last_ts)}
-    return {**found, **times, "config": definition.config, "consumers": consumers}
+    return {**found, "config": definition.config, "consumers": consumers}
 
 
 class ClusterRecords:
@@ -77,13 +76,14 @@ class ClusterRecords:
         taken: float | None
         state = None
         try:
-            taken = state.taken if (state := self.state()) else None
+            taken = state.taken - state.clock_offset if (state := self.state()) else None
         except LastPictureError:
             taken = 0.0  # The module that uses it reports why.
         given_up = [label for labels in self._losses().values() for label in labels]
         streams = [_summary_of(one, state.definitions.get(one.key)) for one in state.states] if state else []
         return {
             "taken": taken,
+            "clock_offset": state.clock_offset if state else 0.0,
             "streams": streams,
             "account_ids": state.account_ids if state else {},
             "given_up": given_up,

@@ -18,7 +18,7 @@ from ..._nats.stream_shapes import wrong_in_config, wrong_in_consumer
 from ..._nats.unfinished import application_consumer, fence_of
 from ..._snapshot.states import State, time_ns
 from ..errors import LastPictureError
-from .model import Picture, key_of, of_entry
+from .model import Picture, key_of, of_entry, server_time_of
 
 HeldKey = tuple[str, str, str]
 
@@ -124,6 +124,7 @@ class LastPicture:
     `listed`: the peers that listed their streams. The picture does not show what others had, even if they answered.
     `ephemeral`: the consumers that are not durable. `states`: how far each stream was.
     `without_backups`: the run that took it found no backups to compare with.
+    `taken` is in server time, which was `clock_offset` seconds ahead of the host that saved it.
     """
 
     taken: float
@@ -135,6 +136,7 @@ class LastPicture:
     without_backups: bool = False
     account_ids: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
     definitions: t.Mapping[tuple[str, str], Definition] = dataclasses.field(default_factory=dict)
+    clock_offset: float = 0.0
 
     @classmethod
     def parse(cls, text: str, path: str) -> LastPicture:
@@ -150,7 +152,7 @@ class LastPicture:
                     "task with result_file: none."
                 )
             shapes.check(raw, _PICTURE)
-            taken, defined = float(raw["taken"]), definitions_in(raw)
+            taken, defined = server_time_of(raw), definitions_in(raw)
             copies = {}
             ephemeral = set()
             for stream in raw["streams"]:
@@ -170,8 +172,9 @@ class LastPicture:
             accounts = frozenset(raw.get("accounts") or ())
             states = tuple(of_entry(one) for one in raw["streams"])
             alone, ids = bool(raw.get("without_backups")), dict(raw.get("account_ids") or {})
-            return cls(taken, listed, accounts, copies, frozenset(ephemeral), states, alone, ids, defined)
-        except (ValueError, KeyError, TypeError) as exc:
+            offset = taken - raw["taken"]
+            return cls(taken, listed, accounts, copies, frozenset(ephemeral), states, alone, ids, defined, offset)
+        except (ValueError, KeyError, TypeError, OverflowError) as exc:
             raise LastPictureError(f"{problem} ({type(exc).__name__}: {exc}).") from None
 
 
@@ -196,7 +199,7 @@ def definitions_in(state: t.Mapping[str, t.Any]) -> dict[tuple[str, str], Defini
         }
         # During a repair or a restore, a stream can lack consumers and have relaxed limits.
         if fence_of(config) not in ("hold", "restore"):
-            times = time_ns(stream.get("created")), int(state["taken"] * SECOND)
+            times = time_ns(stream.get("created")), int(server_time_of(state) * SECOND)
             found[key] = Definition({**config, "name": key[1]}, consumers, *times)
     return found
 

@@ -88,7 +88,7 @@ def missing_names(picture: Picture, known: AccountNames) -> list[Held]:
 def of_last_picture(picture: Picture, last: LastPicture, peer: str) -> list[Held]:
     """Items with a copy on `peer` in the earlier picture, and without a live copy now."""
     live = live_keys(picture)
-    left = {(*one.key, ""): remaining(one, None, int(picture.taken * SECOND)) for one in last.states}
+    left = {(*one.key, ""): remaining(one, None, picture.server_time_ns) for one in last.states}
     return [
         Held(
             *key,
@@ -133,7 +133,7 @@ def take_inventory(
     if last is not None and usable:
         held.update((one.key, one) for one in of_last_picture(picture, last, peer))
         covered |= last.accounts
-        age = max(picture.taken - last.taken, 0.0)
+        age = max(picture.server_time_ns / SECOND - last.taken, 0.0)
         text = f"The saved cluster state (last_picture) is {age:.0f} s old and does not include streams created since."
         notes.append(Note("not_compared", text, cause="picture_old"))
     silent = {one.peer for one in picture.servers if one.member and not lists_its_streams(picture, one.peer)}

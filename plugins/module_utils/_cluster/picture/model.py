@@ -106,9 +106,13 @@ class Picture:
         return ", ".join(sorted(self.server(peer).label for peer in peers)) or "none"
 
     @property
+    def clock_offset(self) -> float:
+        """Seconds that the slowest clock of the live servers is ahead of this host's."""
+        return min((one.clock_skew for one in self.servers if one.alive), default=0.0)
+
+    @property
     def server_time_ns(self) -> int:
-        """`taken` on the slowest clock of the live servers."""
-        return int((self.taken + min((one.clock_skew for one in self.servers if one.alive), default=0.0)) * 1e9)
+        return int((self.taken + self.clock_offset) * 1e9)
 
     @property
     def ambiguous(self) -> bool:
@@ -219,6 +223,11 @@ def of_live(stream: Stream | StreamView) -> State:
     )
 
 
+def server_time_of(result: t.Mapping[str, t.Any]) -> float:
+    """When a result of jetstream_cluster_info was taken, on the clock of messages, consumers and backups."""
+    return float(result.get("taken") or 0) + float(result.get("clock_offset") or 0)
+
+
 def of_entry(stream: t.Mapping[str, t.Any]) -> State:
     """How far a stream was, from its entry in a result of jetstream_cluster_info."""
     traits = traits_of(stream["config"]) if stream.get("config") else Traits()
@@ -231,8 +240,11 @@ def of_entry(stream: t.Mapping[str, t.Any]) -> State:
         first_ts=time_ns(stream.get("first_ts")),
         last_ts=time_ns(stream.get("last_ts")),
         consumers={
-            one["consumer"]: int(one.get("ack_floor") or 0) for one in stream["consumers"] if one.get("durable", True)
+            one["consumer"]: int(one.get("ack_floor") or 0)
+            for one in stream.get("consumers", ())
+            if one.get("durable", True)
         },
         created=time_ns(stream.get("created")),
         traits=traits._replace(merged=time_ns(stream.get("merged_at"))),
+        bytes=int(stream.get("bytes") or 0),
     )

@@ -146,6 +146,7 @@ def picture_values(picture: Picture, *, streams: bool = True) -> Json:
     chosen = picture.streams if streams else ()
     return {
         "taken": round(picture.taken, 3),
+        "clock_offset": picture.clock_offset,
         "looks": picture.looks,
         "watched": round(picture.watched, 1),
         "trusted": picture.trusted,

@@ -5,7 +5,7 @@
 """Finds the newest definition of a lost stream: in the meta group, a hold record, a saved cluster state or a backup.
 
 The meta group always has it, but lists it only once the dead server is marked offline. For a server that was killed,
-that takes 150 to 240 seconds. Until then, it reveals only consumer names, and whether a create request matches.
+that takes 150 to 240 seconds. Until then, it reveals only consumer names, and why it rejects a create request.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import dataclasses
 import typing as t
 
 from ..._base.times import format_ns
+from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.definition import ConsumerDefinition, Definition, is_permanent
 from ..._nats.errors import ApiError, RequestTimeoutError
@@ -35,7 +36,7 @@ from .dead_leader import PATIENCE
 
 # Metadata in a hold record only. Releases before 1.3.0 reject a record with additional fields.
 _CREATED, _ACK_FLOOR = "natsops.created", "natsops.ack_floor"
-_INVALID_CONFIG = 10052
+_INVALID_CONFIG, _TOO_MANY_REPLICAS = 10052, 10126
 _CONSUMER_TIMEOUT = 30.0
 
 
@@ -157,12 +158,22 @@ def _listed(
     return Definition(_declared(info.config), found, time_ns(info.created))
 
 
-async def with_assigned_names(js: JetStream, known: Definition) -> Definition:
-    """`known`, with the consumers that the meta group has now. Only reads."""
+async def of_silent(js: JetStream, known: Definition) -> Definition:
+    """`known`, with what the meta group reveals before the stream is marked offline. Changes nothing."""
     stream = known.config["name"]
+    if replicas_of(known.config) > 1 and await _has_one_replica(js, stream):
+        known = dataclasses.replace(known, config={**known.config, "num_replicas": 1})
     names = await read_names(js, f"CONSUMER.NAMES.{stream}", "consumers", f"list consumer names of {stream}")
     kept = {name: one for name, one in known.consumers.items() if name in names}
     return dataclasses.replace(known, consumers=kept, unread=tuple(sorted(names - kept.keys())))
+
+
+async def _has_one_replica(js: JetStream, stream: str) -> bool:
+    """The meta leader compares a consumer's replicas with its stream's before it rejects the missing start sequence."""
+    name = "natsops-probe"
+    config = {"name": name, "ack_policy": "explicit", "num_replicas": 2, "deliver_policy": "by_start_sequence"}
+    request = {"stream_name": stream, "config": config, "action": "create"}
+    return await _rejection(js, f"CONSUMER.CREATE.{stream}.{name}", request) == _TOO_MANY_REPLICAS
 
 
 async def is_assigned(js: JetStream, definition: Definition, *, consumers: bool = False) -> bool:

@@ -97,7 +97,7 @@ async def hold(
     js.own_subjects.avoid(manifest.config for manifest in known.values())
     missing = set(listing.missing)
     there = listing.names
-    holding = _Holding(js, path, record, saved, placement, check=check)
+    holding = _Holding(js, path, record, saved, placement, check=check, clock_offset=js.clock_offset(listing.items))
     jobs = [holding.one(manifest, gone=False) for name, manifest in known.items() if name in missing]
     jobs += [
         holding.again(entry)
@@ -128,6 +128,7 @@ class _Holding:
         placement: Json | None,
         *,
         check: bool,
+        clock_offset: int,
     ) -> None:
         self._js = js
         self._path = path
@@ -136,6 +137,7 @@ class _Holding:
         self._servers = Servers(js)
         self._placement = placement
         self._check = check
+        self._clock_offset = clock_offset
         self.entries = record.entries()
 
     async def one(self, manifest: Manifest, *, gone: bool) -> Held | None:
@@ -170,10 +172,10 @@ class _Holding:
         if state == ANSWERS or (state == GONE and not gone):
             return None
         if state == SILENT:
-            known = await definitions.with_assigned_names(self._js, known)
+            known = await definitions.of_silent(self._js, known)
         elif state == OFFLINE:
             known = await definitions.of_offline(self._js, known, replaced=definitions.may_be_replaced(entry))
-        found = await self._with_definition(manifest, known, state)
+        found = await self._with_definition(manifest, known, state) if _alone(known.config) else None
         if found is None or found.changes_complete:
             return found
         # The consumers of watchers and mirrors are no change to report.
@@ -188,22 +190,16 @@ class _Holding:
 
     async def _expiry(self, manifest: Manifest, known: Definition) -> Expiry:
         """What will expire in the restore. That has no plan of its own until the dead server is removed."""
-        found, path = Expiry.of_state(known.config, manifest.state), os.path.join(self._path, manifest.stream)
-        if needs_data(known.config, manifest.state):
+        offset, path = self._clock_offset, os.path.join(self._path, manifest.stream)
+        found = Expiry.of_state(known.config, manifest.state, offset)
+        if needs_data(known.config, manifest.state, offset):
             with contextlib.suppress(FormatError, OSError):  # the restore reports damage
                 backup = await to_its_end(lambda _stop: inspect(path, "none"))
-                found = await expiry_of(backup, known.config, 0) if backup.valid else found
+                found = await expiry_of(backup, known.config, offset) if backup.valid else found
         return dataclasses.replace(found, consumers=_records(known))
 
     async def _with_definition(self, manifest: Manifest, known: Definition, state: str) -> Held | None:
         name, gone, entry = manifest.stream, state == GONE, self.entries.get(manifest.stream)
-        # An update or a deletion would overwrite what only the meta group knows.
-        unproven = state == SILENT and not self._check
-        if not _alone(known.config):
-            # It may have been scaled down since.
-            known = dataclasses.replace(known, config={**known.config, "num_replicas": 1})
-            if not (unproven and _alone(known.config) and await definitions.is_assigned(self._js, known)):
-                return None
         before = entry.placement if gone and entry is not None else None
         chosen, why = await self._servers.choose(before or known.config.get("placement"), self._placement)
         chosen = chosen or before
@@ -211,6 +207,8 @@ class _Holding:
             return Held(name, "failed", f"an earlier run deleted the stream, but {why}", changed=False)
         if not (why or gone) and chosen is None and await self._is_held(known.config):
             return Held(name, "held", "it is already on hold", changed=False)
+        # An update or a deletion would overwrite what only the meta group knows.
+        unproven = state == SILENT and not self._check
         if unproven and not await definitions.is_assigned(self._js, known, consumers=chosen is not None):
             return await self._once_offline(manifest, known)
         if why:

@@ -30,11 +30,12 @@ from ..._nats.pages import read_names
 from ..._nats.session import Session
 from ..._nats.unfinished import HOLD
 from ..._repository.checks.compare import DIFFERED, MARKER, advised, recovery_unfinished, went_back
+from ..._repository.checks.compare import state_of as state_of_stream
 from ..._repository.errors import BackupError
 from ..._repository.local import merge_log
 from ..._repository.local.held import DELETED, LEFT, RESTORED, Entry, Record, with_phase
 from ..._repository.manifest import ConsumerRecord, Manifest
-from ..._snapshot.states import time_ns
+from ..._snapshot.states import is_stale_replica, time_ns
 from ..account import AccountRestore, AccountRestoreOptions
 from ..downloads import Downloads
 from ..expiry import with_expired_consumers
@@ -101,7 +102,7 @@ class Recovery:
 
     `record`: the held streams. `placement`: for streams whose own placement fits no live server. `older`: sets, and
     manifests in them, of streams that lost messages before the backup in `path`. `saved`: the streams in the saved
-    cluster state.
+    cluster state. `stale`: the meta group is known to be older than that state or the backups.
     """
 
     def __init__(
@@ -114,11 +115,12 @@ class Recovery:
         *,
         older: t.Mapping[str, tuple[str, Manifest]],
         saved: t.Mapping[str, Definition],
+        stale: bool,
         check: bool,
         temp_path: str = "",
     ) -> None:
         self._older, self._temp_path = older, temp_path
-        self._session, self._saved = session, saved
+        self._session, self._saved, self._stale = session, saved, stale
         self._path = path
         self._known = dict(known)
         self._check = check
@@ -145,6 +147,11 @@ class Recovery:
         self._verdicts = await self._session.run(lambda js: self._recorded.judge(js, live, silent))
         self._known.update({name: manifest for name, (_set, manifest) in self._older.items() if name in live})
         results, empty = await self._sorted(live, silent)
+        self._stale |= any(
+            is_stale_replica(state_of_stream(live[name]), state_of_stream(one))
+            for name, one in self._known.items()
+            if name in live
+        )
         results += await self._restore(empty, live)
         results += await self._finish_interrupted()
         results += await self._release(results)
@@ -260,7 +267,7 @@ class Recovery:
         manifest, directory = self._known[name], self._directory(name)
         verdict = self._verdicts.get(name, Decision("restore"))
         definition = await self._definition(name, verdict)
-        if any(recreated.is_stale_replica(one, live.get(other)) for other, one in self._known.items()):
+        if self._stale:
             definition = definitions.over_stale(definitions.last_known(manifest, self._saved.get(name)), definition)
         since = Redefinition(manifest, definition)
         status, reason = "would_restore" if self._check else "restored", _STUCK if verdict.stuck else ""

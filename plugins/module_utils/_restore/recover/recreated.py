@@ -19,7 +19,6 @@ from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.unfinished import HELD_SOURCES, HOLD, without_hold
 from ..._repository.checks.compare import HELD, went_back
 from ..._repository.manifest import ConsumerRecord, Manifest
-from ..._snapshot.states import time_ns
 
 #: A stream since its backup. RECREATED: created again, and still empty. BEHIND: recreated or set back, and written to
 #: since. INTACT: not behind its backup. OTHER: another stream of that name. ABSENT: it does not exist.
@@ -45,16 +44,6 @@ def compare_with_backup(manifest: Manifest, live: StreamInfo | None, *, merged: 
     if live.state.last_seq >= manifest.state.last_seq and not went_back(manifest, live):
         return INTACT
     return BEHIND if live.state.last_seq else RECREATED
-
-
-def is_stale_replica(manifest: Manifest, live: StreamInfo | None) -> bool:
-    """Whether a replicated stream ends before its backup, as after a rescue. The meta group is then as outdated."""
-    if live is None or int(live.config.get("num_replicas") or 1) == 1:
-        return False
-    older = time_ns(live.state.first_ts if live.state.messages else live.state.last_ts) <= time_ns(
-        manifest.state.last_ts
-    )
-    return older and compare_with_backup(manifest, live) == BEHIND
 
 
 def consumer_went_back(record: ConsumerRecord, live: ConsumerInfo) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 
 from ..report import Json
-from .modules import FIND, SLURP, STAT, Ask, checked
+from .modules import FIND, SLURP, STAT, Ask, FatalError, checked
 from .results import FileState, Find, Slurp
 
 
@@ -31,11 +31,11 @@ def read(ask: Ask, path: str) -> Slurp:
 
 
 def _state_of(ask: Ask, path: str) -> FileState:
-    """Raises InputError if a directory above the path cannot be searched."""
+    """Raises FatalError if a directory above the path cannot be searched."""
     try:
         return checked(ask(STAT, {"path": path, "follow": True, "get_checksum": False, "get_mime": False}))["stat"]
     except InputError as exc:
-        raise _unreadable(path, str(exc), {}) from exc
+        raise FatalError(str(_unreadable(path, str(exc), {}))) from exc
 
 
 def _unreadable(path: str, why: str, state: FileState) -> InputError:

@@ -15,6 +15,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_long_names
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import server_time_of
 
 from . import loss
 from .facts import Recoveries
@@ -78,7 +79,7 @@ def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
     Of a missing stream, only the acceptance of all its messages is kept.
     """
     ends = {(one["account"], one["stream"]): one["last_seq"] for one in cluster["streams"]}
-    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(cluster["taken"] - 1))
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(server_time_of(cluster) - 1))
     found = []
     for label in labels:
         account, _between, rest = (one.strip() for one in label.rpartition(" > "))

@@ -52,17 +52,18 @@ def each_account(
     check: bool,
     salvaged: str = "",
     streams: t.Mapping[str, t.Sequence[str]] | None = None,
-    last_picture: str | None = None,
+    **more: t.Any,
 ) -> Recoveries:
     """A module's results for the backups of each account, as a loop of Ansible registers them.
 
     `salvaged`: a path to read instead of the repository. `streams`: limits it to these accounts and their streams.
+    `more`: further options of the module.
     """
     root, store = (salvaged, store_login(own)) if salvaged else (own["repository"], store_options(own))
     found: list[Recovery] = []
     for name in (str(one["name"]) for one in own["accounts"] if streams is None or one["name"] in streams):
         options = {"path": f"{root}/{account_directory_name(name)}", "placement": own["placement"] or None, **store}
-        options.update(streams=streams[name] if streams else None, last_picture=last_picture)
+        options.update(streams=streams[name] if streams else None, **more)
         login = connection_of(own["accounts"], name, own["system"])
         found.append({**ask(module, options, login, check=check), "item": name})
     return {"results": found}

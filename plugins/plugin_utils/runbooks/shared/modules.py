@@ -25,6 +25,7 @@ class StoredRecords(t.TypedDict, total=False):
     """`taken`: the time of the saved cluster state, if there is one. `streams`, `account_ids`: a part of it."""
 
     taken: float | None
+    clock_offset: float
     streams: list[Json]
     account_ids: dict[str, str]
     given_up: list[str]
@@ -124,6 +125,10 @@ class Host(t.Protocol):
 
     def run(self, module: Module[R], options: Json, seconds: float, *, check: bool = False, no_log: bool = False) -> R:
         """Run a module there, and return its result, also if the module failed."""
+
+
+class FatalError(InputError):
+    """A module could not do its work at all. That stops a plan, even if the plan can do without the result."""
 
 
 def checked(result: R) -> R:

@@ -12,6 +12,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State
 
 from ..report import Json
 from .facts import ClusterFacts
@@ -108,6 +110,11 @@ def newest_backups(facts: ClusterFacts) -> dict[tuple[str, str], Backup]:
     # An account may have sets under its name and under its id: the later ones count.
     known.sort(key=lambda one: float("inf") if (age := one.get("age")) is None else float(age), reverse=True)
     return {(account_named(one, ids), str(one["stream"])): one for one in known}
+
+
+def state_of(backup: Backup) -> State:
+    """How far a stream was in its backup."""
+    return of_entry({"account": "", **backup, "consumers": (), "created": backup.get("stream_created")})
 
 
 def only_older(facts: ClusterFacts) -> dict[tuple[str, str], Backup]:

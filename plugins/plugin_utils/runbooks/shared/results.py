@@ -175,6 +175,7 @@ class Picture(Result, total=False):
 
     scope: str
     taken: float
+    clock_offset: float
     missing: list[str]
     accounts: list[str]
     account_ids: dict[str, str]
@@ -311,6 +312,7 @@ class Backup(OfAccount, total=False):
 
     path: str
     stream: str
+    stream_created: str
     set: str
     status: str
     reason: str

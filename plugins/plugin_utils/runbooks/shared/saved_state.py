@@ -14,15 +14,17 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import decoded, why
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, Note, details, located
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import not_json, too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import definitions_in
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.definition import ConsumerDefinition, Definition
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import time_ns
 
 from . import comparison, files, records, restoring
 from .loss import Key
-from .modules import Ask
+from .modules import Ask, FatalError
 from .results import Backup, Picture
 from .variables import ClusterVariables
 
@@ -30,14 +32,18 @@ _MOST_CHANGES = 10
 
 
 def read(ask: Ask, own: ClusterVariables) -> Picture:
-    """The newest state that assess has saved, on this host or in the repository; empty if none. Raises InputError."""
-    path = comparison.picture_path(own)
+    """The file `last_picture`, or else the newest state that assess has saved; empty if none. Raises InputError."""
+    default, named = comparison.picture_path(own), own.get("last_picture")
+    path = named if named and not is_address(named) else default
     content = files.read(ask, path).get("content") or "e30="
     try:
         state: Picture = json.loads(decoded(base64.b64decode(content), path))
         if newer := too_new(state, path, "schema"):
             raise InputError(newer)
         definitions_in(state)
+        for one in state.get("streams") or ():
+            of_entry(one)
+        taken = server_time_of(state)
     except InputError:
         raise
     except (OSError, ValueError, LookupError, TypeError, AttributeError) as exc:
@@ -46,10 +52,20 @@ def read(ask: Ask, own: ClusterVariables) -> Picture:
             f"The saved cluster state {path} is damaged ({cause}). Move the file away, and rerun the runbook."
         ) from exc
     with contextlib.suppress(InputError):  # the comparison after a repair reports it
-        stored = records.read(ask, own)
-        if (stored.get("taken") or 0) > (state.get("taken") or 0):
+        stored = records.read(ask, own) if path == default else {}
+        if server_time_of(stored) > taken:
             return t.cast("Picture", stored)
     return state
+
+
+def read_if_usable(ask: Ask, own: ClusterVariables) -> tuple[Picture, str]:
+    """`read` for a plan that can do without it, with the reason if it has to. Raises FatalError."""
+    try:
+        return read(ask, own), ""
+    except FatalError:
+        raise
+    except InputError as exc:
+        return {}, str(exc)
 
 
 def changes_since(backups: t.Mapping[Key, Backup], state: Picture) -> dict[Key, list[str]]:
