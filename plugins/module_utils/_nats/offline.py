@@ -21,7 +21,7 @@ from .subjects import may_publish
 
 # Servers and clients name ephemeral consumers with a hash of 8 characters, or with a NUID and perhaps a serial number.
 _GENERATED = re.compile(r"(?:\w+_(?=[^_]{22}))?([A-Za-z0-9]{22}|[A-Za-z0-9]{8})(?:_\d+)?")
-_WORDS = re.compile(r"(?:[A-Z]?[a-z]{3,}(?:[A-Z][a-z]{3,})*|[A-Z]+)(?:[vV]?\d+)?")
+_WORDS = re.compile(r"(?:[A-Z]?[a-z]{3,}(?:[A-Z][a-z]{3,})*|[A-Z]+|[a-z]+\d[a-z]+)(?:[vV]?\d+)?")
 
 
 def is_generated(name: str) -> bool:

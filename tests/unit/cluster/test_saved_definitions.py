@@ -60,7 +60,16 @@ def test_finished_jobs_do_not_count_as_lost(messages, lost):
 
 def test_generated_names_differ_from_chosen_ones():
     assert all(map(is_generated, ["q7ZkP2xW", "Hn3Kd8sLq0PzXw4TbYc1Ae_2", "KV_WATCHER_8F2K0QZ7L1M9X4C6V3B5NA_1"]))
-    chosen = ["consumer", "Billing1", "WORKER01", "ordersV2", "mailSink", "mail-out", "orderProcessingService"]
+    chosen = [
+        "consumer",
+        "Billing1",
+        "WORKER01",
+        "ordersV2",
+        "mailSink",
+        "mail-out",
+        "s3export",
+        "orderProcessingService",
+    ]
     assert not any(map(is_generated, chosen))
 
 
