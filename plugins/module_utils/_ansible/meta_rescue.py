@@ -164,7 +164,10 @@ def _outcome(
     ]
     if after.meta and after.meta.leader:
         values["leader"] = after.server(after.meta.leader).label
-        text = "The lowered quorum expires after 5 minutes. Run jetstream_peer_remove for each dead server now."
+        text = (
+            "The lowered quorum expires after 5 minutes. The quorum_loss runbook removes the dead servers next. "
+            "Without it, run jetstream_peer_remove for each of them now."
+        )
         warnings.append(Note("membership", text, cause="rescue_expires"))
         return Outcome(bool(accepted), values, diff, tuple(warnings))
     if not accepted:
