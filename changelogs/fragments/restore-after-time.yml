@@ -7,4 +7,4 @@ bugfixes:
   - A merge no longer needs ``allow_data_loss`` for messages that would have expired anyway.
   - Probe streams and fences no longer overlap with streams whose subjects begin with a wildcard.
   - A standalone server with a cluster name receives one restore at a time.
-  - A module that fails after it has deleted or restored something reports ``changed``.
+  - A module that fails or is cancelled after it has changed something reports ``changed``.

@@ -12,7 +12,7 @@ import re
 import time
 import typing as t
 
-from .._base.changes import changes
+from .._base.changes import tracker
 from .._base.lookup import is_empty
 from .._base.notes import Note, stream_details
 from .._base.threads import in_thread
@@ -83,7 +83,7 @@ async def drill(context: Context) -> Outcome:
     try:
         results = await run.run(chosen, params["moments"])
     finally:
-        changes.reset()  # the restores went into a private server
+        tracker.reset()  # the restores went into a private server
         await in_thread(lambda _stop: selection.flush())
     streams = [describe(one, started, membership(one.backup.path, readers[one.backup.path].known)) for one in results]
     evidence: Json = {

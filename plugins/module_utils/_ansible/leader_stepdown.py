@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from .._base import waiting
+from .._base.changes import tracker
 from .._base.notes import Note
 from .._base.progress import meter
 from .._cluster import release_lines
@@ -184,6 +185,7 @@ async def _with_api(context: Context, api: JetStream) -> Outcome:
         return _outcome(context, before, preferred or "another server")
     try:
         await api.call(f"{kind}.LEADER.STEPDOWN.{target}", request, what=f"leader step-down for {what}")
+        tracker.record()
     except RequestTimeoutError:
         pass  # the new leader is read back below; the request is not sent twice
     with meter.waiting(f"Waiting for a new leader of {what}"):

@@ -22,7 +22,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from .._base.arguments import Arguments, read_options
-from .._base.changes import changes
+from .._base.changes import tracker
 from .._base.files import FileError, why
 from .._base.fold import fold
 from .._base.notes import Note, details, kinds
@@ -147,7 +147,7 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
     """
     full = CONNECTION.merge(spec) if connects else spec
     directory = _current_directory()
-    changes.reset()
+    tracker.reset()
     module = _Module(full)
     started, shown = time.monotonic(), dict[str, t.Any]()
     if connects and _import_error():
@@ -175,7 +175,7 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
         )
     finally:
         meter.close()
-    if outcome.failure is not None and changes.made:
+    if outcome.failure is not None and tracker.made:
         outcome = dataclasses.replace(outcome, changed=True)
     # The copy takes the place of the original: Ansible makes more copies, and a result can have 50 MiB.
     outcome = dataclasses.replace(outcome, values=safe_values({**outcome.values, **shown}))

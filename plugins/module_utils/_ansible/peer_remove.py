@@ -10,6 +10,7 @@ import dataclasses
 import functools
 import typing as t
 
+from .._base.changes import tracker
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.text import count
@@ -202,6 +203,7 @@ class _StreamGroup(_MetaGroup):
                     why = f"{exc.message}. Add a server that matches the stream's placement, then run again."
                     raise RefusedError(why, error="no_spare") from exc
                 raise
+        tracker.record()
         return requests.Sent(True, "success")
 
     def waits(self) -> bool:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Remembers that this process has deleted or restored something, so that a module that fails reports `changed`.
+"""Remembers that this process has changed something, so that a module that fails reports `changed`.
 
 An error cannot carry that reliably: it can come from another stream, a later step or a signal.
 """
@@ -11,16 +11,22 @@ from __future__ import annotations
 
 
 class ChangeTracker:
-    """`made`: a change outlives a failure of the run. Probes, and fences that were lifted again, do not count."""
+    """`fenced`: the streams that this run has fenced, until it lifts their fences."""
 
     def __init__(self) -> None:
-        self.made = False
-
-    def record(self) -> None:
-        self.made = True
+        self.reset()
 
     def reset(self) -> None:
-        self.made = False
+        self._recorded = False
+        self.fenced: set[str] = set()
+
+    def record(self) -> None:
+        self._recorded = True
+
+    @property
+    def made(self) -> bool:
+        """Whether a change outlives a failure of the run. Probes do not count."""
+        return self._recorded or bool(self.fenced)
 
 
-changes = ChangeTracker()
+tracker = ChangeTracker()

@@ -12,6 +12,7 @@ import json
 import time
 import typing as t
 
+from .._base.changes import tracker
 from .._base.shapes import parse_json
 from .._base.text import count
 from .._base.waiting import Deadline, within
@@ -220,7 +221,7 @@ class System:
         return await self.gather("JSZ", request, enough=enough, quiet=limit, limit=limit, reduce=keep)
 
     async def call(self, subject: str, request: Json | None = None, *, what: str, timeout: float | None = None) -> Json:
-        """Send one request to the meta leader, such as `SERVER.REMOVE`, and return its answer.
+        """Send one change to the meta leader, such as `SERVER.REMOVE`, and return its answer.
 
         Raises ApiError, and RequestTimeoutError if there is no answer. Then the change may still happen, now or later.
         Do not send the request again. Check the result.
@@ -238,7 +239,9 @@ class System:
         except ConnectionLostError as exc:
             await self.connection.reopen()
             raise AnswerLostError(what) from exc
-        return read_answer(message.data, what, f"$JS.API.{subject}")
+        answer = read_answer(message.data, what, f"$JS.API.{subject}")
+        tracker.record()
+        return answer
 
     async def broadcast(self, subject: str, request: Json, *, expected: int) -> list[Json]:
         """Send a request that every server carries out. Return the answers until a second of silence.

@@ -11,7 +11,7 @@ import contextlib
 import dataclasses
 import typing as t
 
-from .._base.changes import changes
+from .._base.changes import tracker
 from .._base.text import count
 from .._base.threads import in_thread
 from .._nats.errors import ApiError, NatsError
@@ -238,7 +238,7 @@ class _FailedReplacement:
         )
         error.changed = now != OLD or replaced.held
         if error.changed:
-            changes.record()
+            tracker.record()
         return error
 
     def _sentence(self, now: str) -> str:

@@ -11,7 +11,7 @@ import dataclasses
 import time
 import typing as t
 
-from .._base.changes import changes
+from .._base.changes import tracker
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
 from .._nats.stream_shapes import wrong_in_config
@@ -79,7 +79,7 @@ class Run:
                     if plan.sends:
                         self._sent_at = time.time_ns()
                         await execution.send()
-                    changes.record()
+                    tracker.record()
                     await execution.finalize()
                     return await self._concluded(await execution.verify())
                 except BaseException as exc:
@@ -112,7 +112,7 @@ class Run:
         job = job.with_live(None) if cleared else job
         self._job = job = await recover(js, job, self.replaced.reservation, self._locked, again=again)
         if (cleared or self._reopening) and not job.check:
-            changes.record()
+            tracker.record()
         await self._place()
         return None
 

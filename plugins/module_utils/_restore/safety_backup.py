@@ -23,7 +23,7 @@ import typing as t
 from .._backup.options import BackupOptions
 from .._backup.preflight import lacks_snapshots
 from .._backup.stream import backup_stream
-from .._base.changes import changes
+from .._base.changes import tracker
 from .._base.notes import Note
 from .._base.text import count, listing
 from .._base.threads import in_thread, to_its_end
@@ -248,7 +248,7 @@ class ReplacedStream:
                 if now is not None:
                     await delete_if_there(js, self.stream, now)
                 self.gone, self.held = True, False
-                changes.record()
+                tracker.record()
                 self._name_messages()
         except BaseException as exc:
             await asyncio.shield(self.lift_fence(js))
@@ -256,7 +256,7 @@ class ReplacedStream:
             if not self.deleting or isinstance(exc, (ApiError, PermissionDeniedError)):
                 await self.note_end(js, safety.KEPT)
             else:
-                changes.record()
+                tracker.record()
             raise
 
     async def _find(self, js: JetStream, *, quiet: bool = False) -> StreamInfo | None:

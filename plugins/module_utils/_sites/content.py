@@ -11,7 +11,7 @@ import dataclasses
 import itertools
 import typing as t
 
-from .._base.changes import changes
+from .._base.changes import tracker
 from .._base.progress import meter
 from .._base.text import count
 from .._base.times import parse_ns
@@ -259,7 +259,7 @@ async def delete(mirror: Content, gone: Ranges) -> int:
             # A purge that empties a stream and ends before its last sequence damages the server's index.
             end = kept.first if kept else mirror.last_seq + 1
             await js.call(f"STREAM.PURGE.{name}", {"seq": end}, what=f"purge deleted messages from {name}")
-            changes.record()
+            tracker.record()
         sequences = gone.without(front).each()
         while some := list(itertools.islice(sequences, _AT_ONCE)):
             for ended in await asyncio.gather(*(_delete(mirror, one) for one in some), return_exceptions=True):
@@ -271,7 +271,7 @@ async def delete(mirror: Content, gone: Ranges) -> int:
 async def _delete(mirror: Content, sequence: int) -> None:
     try:
         await mirror.js.delete_message(mirror.info.name, sequence)
-        changes.record()
+        tracker.record()
     except ApiError:
         # Its limits can have deleted it meanwhile. Servers have several errors for that.
         if await mirror.js.message(mirror.info.name, sequence, payload=False) is not None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base.changes import tracker
 from ..._base.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import NO_CONSUMER, NO_TIER, ApiError, RequestTimeoutError
@@ -232,9 +233,10 @@ class Mover:
     async def _update(self, api: JetStream, item: Stream | Consumer, config: Json) -> None:
         if isinstance(item, Stream):
             await api.update_stream(config)
-            return
-        request = {"stream_name": item.stream, "config": config, "action": "update"}
-        await api.call(f"CONSUMER.CREATE.{item.stream}.{item.name}", request, what=f"update consumer {item.label}")
+        else:
+            request = {"stream_name": item.stream, "config": config, "action": "update"}
+            await api.call(f"CONSUMER.CREATE.{item.stream}.{item.name}", request, what=f"update consumer {item.label}")
+        tracker.record()
 
 
 def _subject(item: Stream | Consumer, verb: str) -> str:

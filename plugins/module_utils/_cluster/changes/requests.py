@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 
+from ..._base.changes import tracker
 from ..._base.waiting import Deadline
 from ..._nats.errors import ApiError, ConnectionLostError, RequestTimeoutError
 from ..._nats.release_lines import ServerText
@@ -145,6 +146,8 @@ async def ask_rescue(system: System, quorum: int, expected: int) -> list[Answere
         error = str((raw.get("error") or {}).get("description") or "")
         name = str(raw.get("server") or "")
         found.append(Answered(name, not error, raw.get("prev_quorum"), raw.get("new_quorum"), error))
+    if any(one.accepted for one in found):
+        tracker.record()
     return sorted(found, key=lambda one: one.server)
 
 

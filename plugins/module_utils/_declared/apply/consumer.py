@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._base.waiting import Deadline, retried
@@ -128,6 +129,7 @@ async def _send(js: JetStream, plan: ConsumerPlan, wanted: Json) -> ConsumerInfo
             f"CONSUMER.DURABLE.CREATE.{stream}.{name}", body, what=f"{plan.action} consumer {stream} > {name}"
         )
     )
+    tracker.record()
     if plan.live is None or "pause_until" not in {one.name for one in plan.changes}:
         return made
     # An update keeps the pause as it is.

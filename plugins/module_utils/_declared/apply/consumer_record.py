@@ -16,7 +16,7 @@ import hashlib
 import json
 import typing as t
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.shapes import stamped
 from ..._nats.api import JetStream
 from ..._nats.errors import CONSUMER_NOT_FOUND, PermissionDeniedError, or_none
@@ -36,7 +36,7 @@ async def find_consumer(js: JetStream, stream: str, name: str) -> ConsumerInfo |
 async def remove_consumer(js: JetStream, stream: str, name: str) -> None:
     """Delete a consumer, if it exists."""
     await or_none(js.delete_consumer(stream, name), CONSUMER_NOT_FOUND)
-    changes.record()
+    tracker.record()
 
 
 @dataclasses.dataclass(frozen=True)

@@ -12,6 +12,7 @@ import dataclasses
 import time
 import typing as t
 
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.times import parse_ns
@@ -186,6 +187,7 @@ async def carry_out_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> App
         info = await js.stream_info(plan.name)
     else:
         info = await _create(js, plan, rules, {**body(js, request(plan.wanted)), **_SEALED})
+        tracker.record()
     if _differ(js, info, plan.wanted):
         info = await _update(js, info, plan.wanted)
     if plan.action == "recreate" and js.clustered:
@@ -243,6 +245,7 @@ async def _update(js: JetStream, live: StreamInfo, wanted: Json) -> StreamInfo:
         config = with_note(config, SETTLING)
     try:
         info = await js.update_stream(body(js, config))
+        tracker.record()
     except RequestTimeoutError:
         info = await js.stream_info(name)  # perhaps only the answer was lost
     if _differ(js, info, wanted):

@@ -11,7 +11,7 @@ import json
 import os
 import typing as t
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.files import SIDE_FILE, UnreadableError, read_bytes, replace_file
 from ..._base.locks import is_held
 from ..._base.lookup import exists, is_dir
@@ -49,10 +49,10 @@ class DirectoryRetention(Retention):
             meter.wait(f"Removing backup set {one.name} ({number} of {len(sets)})")
             if one.gone:
                 os.unlink(set_path(one.path))
-                changes.record()
+                tracker.record()
             else:
                 with removing(self._path, one.name):
-                    changes.record()
+                    tracker.record()
             write_pin(one.path, None)
         meter.wait("")
 

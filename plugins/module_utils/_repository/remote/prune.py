@@ -15,7 +15,7 @@ import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.times import SECOND, format_time, now
 from ..._nats.errors import OptionsError
 from ..._store.place import MissingObjectError, StoreError
@@ -162,7 +162,7 @@ class StoreRetention(Retention):
         self._delete(sorted({*outdated, *self._commits.keys_of({kept[one.name].first for one in sets})}))
         if sets:
             store.delete([set_key(account, kept[one.name].first) for one in sets])
-            changes.record()
+            tracker.record()
         removed = [kept.pop(one.name) for one in sets]
         # Entries go before any data, even beside other runs: a journal that has lost only its head is rebuilt.
         for journal in (one.point.journal for one in removed if one.point):

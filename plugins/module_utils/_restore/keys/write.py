@@ -9,7 +9,7 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.shapes import count, record
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
@@ -108,7 +108,7 @@ class Writer:
             except (ConnectionLostError, RequestTimeoutError, NoRespondersError, ApiError) as exc:
                 if isinstance(exc, (ConnectionLostError, RequestTimeoutError)):
                     unanswered = self.changed = True
-                    changes.record()
+                    tracker.record()
                 if self._js.connection.gone:
                     raise
                 with contextlib.suppress(ConnectionLostError, RequestTimeoutError, ApiError):
@@ -140,7 +140,7 @@ class Writer:
         except ApiError as exc:
             return exc
         self.changed = True
-        changes.record()
+        tracker.record()
         return revision
 
     async def _newest(self, name: str) -> tuple[int, bytes]:

@@ -9,7 +9,7 @@ Only `ReplacedStream.delete` may delete a user's stream. `tests/unit/test_contra
 
 from __future__ import annotations
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.paths import is_probe
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
@@ -47,7 +47,7 @@ async def delete_leftover(js: JetStream, leftover: StreamInfo) -> None:
     if not (marker_of(now) and now.is_same(leftover)):
         raise OccupiedError(f"Another client changed stream {now.name}.")
     await delete_if_there(js, now.name, now)
-    changes.record()
+    tracker.record()
 
 
 async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock, *, replace: bool) -> None:

@@ -16,6 +16,7 @@ import contextlib
 import json
 import typing as t
 
+from ..._base.changes import tracker
 from ..._base.waiting import Deadline, within
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
@@ -34,6 +35,7 @@ async def take_subjects(js: JetStream, info: StreamInfo, merging_set: str = "") 
     """Request the fence. Returns false after a refusal. Only the stream's configuration shows whether it is fenced."""
     fenced = REPLACING.close(info.config)
     fenced = with_note(fenced, MERGING_SET, merging_set) if merging_set else fenced
+    tracker.fenced.add(info.name)
     try:
         if js.clustered and not (info.cluster or {}).get("leader"):
             # Only a leader responds. A stalled restore can leave a stream without one, until an update creates the
@@ -43,6 +45,7 @@ async def take_subjects(js: JetStream, info: StreamInfo, merging_set: str = "") 
                 return True
         await js.update_stream(fenced)
     except (ApiError, PermissionDeniedError):
+        tracker.fenced.discard(info.name)
         return False
     return True
 
@@ -55,6 +58,7 @@ async def give_subjects_back(js: JetStream, info: StreamInfo) -> bool:
             config = with_own_subjects(now.config) if now is not None and now.is_same(info) else None
             if config is not None:
                 await js.update_stream(config)
+            tracker.fenced.discard(info.name)
             return True
         if js.connection.gone:
             break

@@ -10,7 +10,7 @@ import asyncio
 import contextlib
 import typing as t
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.progress import meter
 from ..._base.text import listing as listing_of
 from ..._base.waiting import until
@@ -41,7 +41,7 @@ async def delete_unanswered(js: JetStream, name: str) -> None:
                 continue
         except RequestTimeoutError:
             pass
-        changes.record()
+        tracker.record()
         return
 
 

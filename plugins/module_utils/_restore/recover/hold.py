@@ -12,6 +12,7 @@ import dataclasses
 import os
 import typing as t
 
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.threads import to_its_end
@@ -242,6 +243,7 @@ class _Holding:
                 await self._recreate(name, config, gone=gone)
             elif not await self._update(known.config):
                 return await self._once_offline(manifest, known)
+            tracker.record()
         except NatsError as exc:
             return Held(name, "failed", exc.message, deleted=again, placement=chosen, changed=again)
         return Held(name, "held", reason, deleted=again, placement=chosen)

@@ -14,7 +14,7 @@ import os
 import typing as t
 
 from ..._backup.continuity import merged_since
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._base.threads import to_its_end
@@ -622,7 +622,7 @@ async def _reset(js: JetStream, info: StreamInfo, record: ConsumerRecord, retent
             await js.reset_consumer(stream, record.name, seq)
             return []
     await js.delete_consumer(stream, record.name)
-    changes.record()
+    tracker.record()
     if await created_in_place(js, info, own_config(record), seq):
         return []
     await js.create_consumer(stream, behind_floor(record, retention))

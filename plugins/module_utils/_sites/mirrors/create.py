@@ -12,6 +12,7 @@ import dataclasses
 import os
 import typing as t
 
+from ..._base.changes import tracker
 from ..._base.locks import hold
 from ..._base.lookup import is_dir
 from ..._base.notes import Note
@@ -188,7 +189,10 @@ class Mirroring:
                 messages=count,
                 later=later,
             )
-        made = update if check else (await js.update_stream(update)).config
+        made = update
+        if not check:
+            made = (await js.update_stream(update)).config
+            tracker.record()
         return Mirrored(origin.name, name, "updated", before=existing.config, config=made, messages=count, later=later)
 
     async def guarded(self, results: t.Sequence[Mirrored], chosen: t.Sequence[StreamInfo]) -> list[Mirrored]:
@@ -233,6 +237,7 @@ class Mirroring:
         if not check and not seeded:
             try:
                 config = await self._create_placed(config, origin.config.get("placement"))
+                tracker.record()
             except ApiError as exc:
                 raise with_remedy(exc) from None
         return Mirrored(

@@ -10,7 +10,7 @@ import asyncio
 import dataclasses
 import enum
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._base.waiting import until
@@ -137,7 +137,7 @@ async def _carry(
     if not check:
         request = {"seq": consumed + 1}
         await bucket.js.call(f"STREAM.PURGE.{member.name}", request, what=f"purge old messages from {member.name}")
-        changes.record()
+        tracker.record()
     return dataclasses.replace(result, consumed=consumed, changed=True)
 
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
@@ -86,7 +86,7 @@ async def place_consumers(
             continue
         if existing is not None:
             await js.delete_consumer(info.name, consumer.name)
-            changes.record()
+            tracker.record()
         placed.append(await _place(js, info, consumer, undelivered.get(consumer.name)))
     return placed
 

@@ -16,7 +16,7 @@ import os
 import typing as t
 
 from ..._base import shapes as s
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.files import SIDE_FILE, read_optional
 from ..._base.notes import Note
 from ..._base.shapes import stamped
@@ -175,7 +175,7 @@ class Demotion:
         for consumer in (await js.consumers(demoted.member.origin_name)).items:
             if consumer.name in names:
                 await js.delete_consumer(demoted.member.origin_name, consumer.name)
-                changes.record()
+                tracker.record()
         here = await self._here.stream_info(demoted.member.name)
         if old is not None and not is_queue(here.config):
             await self._equal_or_anew(demoted.member, without_marker(old.info.config))

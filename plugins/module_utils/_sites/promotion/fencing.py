@@ -13,6 +13,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.text import listing
 from ..._base.waiting import until
@@ -103,6 +104,7 @@ async def lift_all(js: JetStream, names: t.Iterable[str]) -> list[str]:
         for attempt in range(_ATTEMPTS):
             with contextlib.suppress(NatsError):
                 await _lift(js, name)
+                tracker.fenced.discard(name)
                 break
             await asyncio.sleep(_PAUSE * attempt)
         else:
@@ -115,6 +117,7 @@ async def free_subjects(js: JetStream, config: Json) -> None:
 
     Its servers do not answer, but the meta group carries the change out. When they return, the stream is fenced.
     """
+    tracker.record()
     with contextlib.suppress(ApiError, RequestTimeoutError):
         await js.call(f"STREAM.UPDATE.{config['name']}", fenced_config(config), timeout=_SILENT)
 
@@ -158,6 +161,7 @@ async def _change(js: JetStream, name: str, changed: t.Callable[[StreamInfo], t.
                 await wait_until_quiet(js, name, fenced=not takes_messages(wanted))
                 return
             await js.update_stream(wanted)
+            tracker.fenced.add(name)
         except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
             why = exc.message
             await asyncio.sleep(_PAUSE * attempt)

@@ -10,7 +10,7 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.waiting import until
@@ -233,7 +233,7 @@ async def _without_acknowledged(mirror: Content, consumers: t.Iterable[CarriedCo
             for subject in filters_of(consumer.config) if start > 1 else ():
                 request: Json = {"seq": start, **({} if subject == ">" else {"filter": subject})}
                 await mirror.js.call(f"STREAM.PURGE.{name}", request, what=f"purge acknowledged messages from {name}")
-                changes.record()
+                tracker.record()
     except (ApiError, PermissionDeniedError) as exc:
         text = f"acknowledged messages could not be purged and will be redelivered. {exc.message}"
         return [about(name, "messages_redelivered", "not_deleted", text)]

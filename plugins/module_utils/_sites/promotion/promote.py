@@ -10,7 +10,7 @@ import asyncio
 import dataclasses
 import typing as t
 
-from ..._base.changes import changes
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
@@ -135,10 +135,10 @@ async def _by_update(session: Session, info: StreamInfo, wanted: Json) -> list[N
     try:
         possible, _relaxed = await possible_config(session.js, wanted, Listing(()))
         await session.js.update_stream(before_sealing(possible))
-        changes.record()
+        tracker.record()
     except ApiError as exc:
         await session.js.update_stream(least_config(info.config, wanted))
-        changes.record()
+        tracker.record()
         text = f"the server rejected part of its configuration ({exc.description})."
         return [about(info.name, "configuration_changed", "refused", text)]
     return []
