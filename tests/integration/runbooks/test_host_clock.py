@@ -23,10 +23,11 @@ def runbooks_of(endpoint, home, skew):
     return books
 
 
-def back_up_and_continue(books):
+def back_up_and_continue(books, *subjects):
     rounds.publish(books.cluster, "S.a", b"1", b"2")
     assert books.run("backup").code == 0
-    rounds.publish(books.cluster, "S.a", b"3", b"4", b"5")
+    for subject in ("S.a", *subjects):
+        rounds.publish(books.cluster, subject, b"3", b"4", b"5")
     rounds.create_consumers(books.cluster, "S", ["late"])
     books.run("assess")
 
@@ -56,13 +57,15 @@ def test_cluster_loss(make_server, tmp_path, skew):
 def test_repairs(make_cluster, tmp_path, runbook, dead):
     cluster = make_cluster(version="2.15.3", tags=kit.tags(3))
     books = runbooks_of(cluster, tmp_path, SKEW)
-    rounds.create_stream(cluster, "S", max_age=2 * HOUR * 10**9, placement={"tags": ["only:n3"]})
-    oracle.ask(cluster, "STREAM.UPDATE.S", {**oracle.stream_info(cluster, "S")["config"], "placement": None})
-    back_up_and_continue(books)
+    for name in ("EMPTY", "S"):
+        rounds.create_stream(cluster, name, max_age=2 * HOUR * 10**9, placement={"tags": ["only:n3"]})
+        oracle.ask(cluster, f"STREAM.UPDATE.{name}", {**oracle.stream_info(cluster, name)["config"], "placement": None})
+    back_up_and_continue(books, "EMPTY.a")
     for name in dead:
         cluster.node(name).stop()
     own = {"node_loss_server": "n3", "node_loss_disk": "lost"} if runbook == "node_loss" else {"quorum_loss_dead": dead}
     plan = books.run(runbook, **own)
     done = books.paste(plan.report["next"][0])
     assert "expired" not in plan.output + done.output
-    assert (done.code, [one["messages"] for one in done.report["lost"]]) == (0, [3]), done.output
+    lost = {one["stream"]: one["messages"] for one in done.report["lost"]}
+    assert (done.code, lost) == (0, {"EMPTY": 3, "S": 3}), done.output
