@@ -155,7 +155,6 @@ lost:
       C(stream), C(consumer), C(last_seq) and C(certain).
     - C(source) is the source of this information, one of V(accounts), V(last_picture), V(backup) or V(servers).
       C(as_of) is its timestamp in seconds since the epoch, or V(null) if current.
-    - C(messages) is the number of unexpired messages according to O(last_picture), or V(null).
     - C(ephemeral) marks an ephemeral consumer. Its client recreates it, so it does not block the removal. For up to
       4 minutes after a crash, the cluster lists only names. A consumer with a generated name that is in neither
       O(last_picture) nor O(backups) then counts as ephemeral, with a warning.

@@ -22,7 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from .report import Draft, Json, ResultEntry, Step, Warnings
-from .shared import cluster, comparison, drafts, expiry, fence, loss, pods, records
+from .shared import cluster, comparison, drafts, expiry, fence, loss, pods, records, saved_state
 from .shared.facts import BaseDecision, Output, PodSet, Preview
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -116,6 +116,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     # what the server held.
     interval = 0 if "removal" in facts else None
     facts["cluster"] = checked(ask(CLUSTER_INFO, {**sources, "given_up": own["given_up"], "sample_interval": interval}))
+    saved_state.read_for_repair(ask, own, facts)
     state = _state(facts)
     if state == "dead":
         if "removal" in facts and not lost:
@@ -398,7 +399,7 @@ def _fate(stream: Holding, facts: Facts) -> str:
         return f"cannot determine whether a backup exists: {why}"
     if backup is None:
         return "NO BACKUP: recreated empty" + (f"; last known sequence {last}" if last else "")
-    missing = loss.after_backup(stream, backup)
+    missing = loss.after_backup(loss.last_known(facts, key, stream), backup)
     if not missing:
         return "restored from backup"
     return (
@@ -637,7 +638,7 @@ def conclude(facts: Facts) -> Draft:
             for one in decision.get("held") or []
             if one.get("consumer") or (one["account"], one["stream"]) not in whole
         ]
-        report["lost"] = loss.losses(held, recovered, older)
+        report["lost"] = loss.losses(facts, held, older)
         report["next"] = [*loss.remedies(report["lost"], recovered, repository, older), *report.get("next", [])]
     if not facts.get("failure"):
         report.update(_outcome(facts, report, again))

@@ -12,10 +12,9 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import is_stale_replica, remaining
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import is_stale_replica
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
 from .shared import capacity, cluster, comparison, drafts, expiry, fence, loss, pods, routes, saved_state, verdict
@@ -37,7 +36,7 @@ from .shared.modules import (
     status_of,
 )
 from .shared.repository import newest_backups, state_of, store_options, stored_backups
-from .shared.results import Finding, Holding, Picture, Removal, Rescue, StreamBackup
+from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
 from .shared.statefulset import HOLD, WIPE, StatefulSet
 from .shared.steps import StepRunner, hold_streams
@@ -112,8 +111,6 @@ class Facts(LossFacts, total=False):
     rescue_options: Json
     rescue: Rescue
     stale_survivors: bool
-    #: What each stream would still have, according to the saved cluster state.
-    saved_streams: list[Holding]
     #: With a leader: the cluster state with what only the dead servers hold.
     holdings: Picture
     #: What the tasks of the role registered.
@@ -155,11 +152,10 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     }
     saved = facts["last_picture"] = comparison.picture_of(ask, own)
     # Neither must block a rescue. The comparison afterwards reports what cannot be read.
-    state = saved_state.read_if_usable(ask, own)[0] if saved else {}
+    state = saved_state.read_for_repair(ask, own, facts)
     if (place or facts["rescue_options"]["backups"]) and not has_failed(stored := stored_backups(ask, own)):
         facts["backups"] = stored
     stale = facts["stale_survivors"] = _has_stale_survivors(facts, state)
-    facts["saved_streams"] = _saved_streams(picture, state)
     if meta.get("has_quorum") and meta.get("leader"):
         facts["previews"] = loss.each_account(
             ask, own, ACCOUNT_RECOVER, check=True, last_picture=saved, stale_survivors=stale
@@ -194,14 +190,6 @@ def _has_stale_survivors(facts: Facts, state: Picture) -> bool:
     earlier = [(key, state_of(one)) for key, one in newest_backups(facts).items()]
     earlier += [(one.key, one) for one in map(of_entry, state.get("streams") or ())]
     return any(is_stale_replica(of_entry(live[key]), one) for key, one in earlier if key in live)
-
-
-def _saved_streams(picture: Picture, state: Picture) -> list[Holding]:
-    now = int(server_time_of(picture) * SECOND)
-    return [
-        {"account": one.account, "stream": one.stream, "last_seq": one.last_seq, "messages": remaining(one, None, now)}
-        for one in map(of_entry, state.get("streams") or ())
-    ]
 
 
 def _saved_changes(facts: Facts, state: Picture) -> list[Step]:
@@ -580,22 +568,6 @@ def outputs(own: Variables, decision: Decision) -> list[Output]:
     return saves if decision["action"] == "restore" else [*saves, *loss.held_notes(own)]
 
 
-def _only_on_removed(facts: Facts) -> list[Holding]:
-    """What only the removed servers had. A removal does not list the streams that the hold has recreated elsewhere."""
-    removals = ran(facts.get("removed")).get("results") or ()
-    found = {
-        (one["account"], one["stream"], one.get("consumer") or ""): one
-        for item in removals
-        for one in ran(item).get("lost") or ()
-    }
-    held = loss.by_stream(loss.recoveries(facts, "held"))
-    for key, stream in loss.by_stream(loss.recoveries(facts, "recovered")).items():
-        if key in held or stream["status"] == "restored":
-            found.setdefault((*key, ""), {"account": key[0], "stream": key[1]})
-    saved = {(one["account"], one["stream"], ""): one for one in facts.get("saved_streams") or ()}
-    return [saved.get(name, one) for name, one in found.items()]
-
-
 def conclude(facts: Facts) -> Draft:
     """The report."""
     decision = facts.get("decision", {})
@@ -604,8 +576,10 @@ def conclude(facts: Facts) -> Draft:
     recovered = loss.recoveries(facts, "recovered")
     again = {"quorum_loss_dead": dead}
     report = drafts.of_recovery("quorum_loss", facts, again, _results(facts), dead=dead, action=action)
-    if (held := _only_on_removed(facts)) or recovered:
-        report["lost"] = loss.losses(held, recovered)
+    removals = ran(facts.get("removed")).get("results") or ()
+    held = {one["name"]: one for item in removals for one in ran(item).get("lost") or ()}
+    if held or recovered:
+        report["lost"] = loss.losses(facts, held.values())
     if not facts.get("failure"):
         report.update(_outcome(facts, report, dead, again))
     if report.get("outcome") in ("done", "nothing_to_do") and (why := _left_out(facts)):

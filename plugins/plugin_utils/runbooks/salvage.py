@@ -261,14 +261,14 @@ def _results(facts: Facts, server: str) -> list[ResultEntry]:
 
 def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[Recovery]) -> Draft:
     streams = loss.by_stream(recovered)
-    good = [key for key, one in streams.items() if one["status"] == "restored"]
+    good = loss.restored(recovered)
     ids = ran(facts.get("cluster")).get("account_ids") or {}
     saved = {
         (ids.get(one["account"], one["account"]), one["stream"]): one
         for one in ran(facts.get("saved")).get("streams") or ()
     }
     lost = [
-        one for one in loss.losses(decision.get("held") or [], recovered) if (one["account"], one["stream"]) not in good
+        one for one in loss.losses(facts, decision.get("held") or []) if (one["account"], one["stream"]) not in good
     ]
     whole = [f"{account} > {name}" for account, name in sorted(good)]
     number = count(len(whole), "stream")

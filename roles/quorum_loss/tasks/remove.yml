@@ -41,7 +41,7 @@
     accept_data_loss: "{{ not __common_plan.decision.led }}"
     accept_loss_of: "{{ __common_plan.decision.accepted }}"
     accounts: "{{ quorum_loss_accounts }}"
-    # The saved cluster state gives the number of lost messages. A plan that lists losses must have had the same sources.
+    # The saved cluster state covers accounts without a login. A plan that lists losses must have had the same sources.
     last_picture: "{{ (quorum_loss_last_picture if __common_plan.decision.led else __common_plan.facts.last_picture) or omit }}"
     wait_timeout: "{{ quorum_loss_wait_timeout }}"
     store: "{{ quorum_loss_store or omit }}"

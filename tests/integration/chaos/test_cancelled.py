@@ -9,7 +9,7 @@ import itertools
 
 import pytest
 
-from chaos.driver import drive, require_clear
+from chaos.driver import drive, kill_at, require_clear
 from chaos.scenes import Stage
 from chaos.verbs import VERBS
 from servers import Options, oracle
@@ -37,12 +37,12 @@ class WatchedStage(Stage):
         ]
 
 
-def cancelled(scene, number):
+def cancelled(scene, number, only=""):
     """Send SIGTERM at the response to the nth kind of write request. Returns the result, and the name of that point."""
     seen = []
 
     def at(point, running):
-        if point.kind == "answer" and not point.reads and point.name.endswith("#1"):
+        if point.kind == "answer" and not point.reads and point.name.endswith("#1") and only in point.name:
             seen.append(point.name)
             if len(seen) == number:
                 running.process.terminate()
@@ -80,3 +80,22 @@ def test_a_cancelled_module_reports_what_the_cluster_has_accepted(verb):
     with Stage(Options().version) as stage:
         result, point = cancelled(VERBS[verb](stage), 1)
     assert (result["failed"], result["changed"]) == (True, True), point
+
+
+@pytest.mark.slow
+def test_a_cancelled_recovery_reports_the_release_of_a_stream():
+    with Stage(Options().version) as stage:
+        scene = VERBS["recover"](stage)
+        kill_at(scene.module, scene.options, "release:STREAM.UPDATE#1")
+        result, point = cancelled(scene, 1)
+        assert oracle.ask(scene.endpoint, "STREAM.NAMES", {"subject": "A.x"})["streams"] == ["A"], point
+    assert (result["failed"], result["changed"]) == (True, True)
+
+
+@pytest.mark.slow
+def test_a_cancelled_hold_reports_the_recreated_stream():
+    with Stage(Options().version) as stage:
+        scene = VERBS["hold_elsewhere"](stage)
+        result, point = cancelled(scene, 1, only="hold.create:")
+        assert oracle.stream_info(scene.endpoint, "A")["state"]["last_seq"] == 0, point
+    assert (result["failed"], result["changed"]) == (True, True)

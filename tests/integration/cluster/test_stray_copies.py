@@ -259,7 +259,7 @@ def test_all_kinds_with_an_earlier_backup(cluster: Supervised, app: kit.App, boo
     assert saved(kept.parent, kept.name) == 3
 
     (keeping,) = (one for one in told["next"] if "nats stream edit" in one)
-    live = oracle.dump(cluster, "BUSY")
+    live = oracle.fetch(cluster, "BUSY")  # from the leader: a consumer may be placed on the stray copy
     Operator(books).run(*commands(keeping))
     until_copies(cluster, "BUSY", 50, 50, 50)
     assert oracle.dump(cluster, "BUSY") == live

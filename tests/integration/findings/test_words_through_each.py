@@ -183,7 +183,6 @@ def test_three_of_five_are_dead(make_cluster: Any, apps: list[kit.App]) -> None:
 @pytest.mark.slow
 def test_two_of_six_have_one_name(make_cluster: Any) -> None:
     cluster = make_cluster(size=5)
-    kit.not_leader(cluster, "n5")
     twin = cluster._make_node("n3")  # the cluster's own way in refuses a name that runs already
     twin.start(wait=False)
     twin.wait_listening()
@@ -206,7 +205,9 @@ def test_two_of_six_have_one_name(make_cluster: Any) -> None:
     for node in cluster.running:
         through = {"servers": [node.url]}
         evacuating = kit.start("peer_evacuate", cluster, peer="n1", **through)
-        kit.refused(kit.run("peer_remove", cluster, peer="n5", **accept, **through), "ambiguous_server")
+        # The second n3 can cause an election, and the removal of a leader has one more reason for a refusal.
+        follower = "n4" if cluster.node("n5").monitor("/jsz")["meta_cluster"].get("leader") == "n5" else "n5"
+        kit.refused(kit.run("peer_remove", cluster, peer=follower, **accept, **through), "ambiguous_server")
         kit.refused(kit.finish(evacuating), "ambiguous_server")
         stepdown = kit.run("leader_stepdown", cluster, **through)
         assert (stepdown["error"], stepdown["changed"]) == ("ambiguous_server", False), stepdown

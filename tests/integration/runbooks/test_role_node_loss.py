@@ -14,10 +14,13 @@ from typing import Any
 
 import pytest
 
+from chaos.driver import kill_at
+from integration import rounds
 from integration.cluster import kit
 from integration.connection.test_permissions import DOCUMENT, PREFIX, allowed, looked_at
+from integration.expect import works
 from integration.runbook import Runbooks
-from servers import User, wait_for
+from servers import User, oracle, wait_for
 from tools.tables import printed_rows
 
 # A service that systemd tries to start again and again.
@@ -332,3 +335,36 @@ def test_a_stream_that_only_the_dead_server_fits(make_cluster: Any, apps: list[k
     assert "n4" not in kit.members(cluster)
     again = runbooks.run("node_loss", **own, **there)
     assert (again.code, again.report["outcome"]) == (0, "nothing_to_do"), again.output
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("last_step", ["remove", "restore"])
+def test_a_resumed_repair_counts_the_lost_messages(make_cluster, tmp_path, last_step):
+    cluster = make_cluster(tags=kit.tags(3))
+    runbooks = Runbooks(cluster, tmp_path, jetstream_accounts=[{"name": "APP", **cluster.connection()}])
+    names = ("EMPTY", "IDLE", "PURGED", "USED")
+    for name in names:
+        rounds.create_stream(cluster, name, placement={"tags": ["only:n3"]})
+        oracle.ask(cluster, f"STREAM.UPDATE.{name}", {**oracle.stream_info(cluster, name)["config"], "placement": None})
+    rounds.publish(cluster, "USED.a", b"1", b"2")
+    assert runbooks.run("backup").code == 0
+    for name in ("EMPTY", "PURGED", "USED"):
+        rounds.publish(cluster, f"{name}.a", b"3", b"4", b"5")
+    oracle.ask(cluster, "STREAM.PURGE.PURGED")
+    runbooks.run("assess")
+    kit.not_leader(cluster, "n3")
+    cluster.node("n3").stop()
+
+    backups = {**cluster.connection(), "path": str(runbooks.repository / "APP")}
+    works("jetstream_account_hold", backups)
+    works("jetstream_peer_remove", {**cluster.connection("sys"), "peer": "n3", "accept_data_loss": True})
+    if last_step == "restore":
+        kill_at("account_recover", backups, "release:STREAM.UPDATE#1")
+
+    done = runbooks.run("node_loss", node_loss_disk="lost", node_loss_server="n3", node_loss_confirm_dead="n3")
+    lost = {one["stream"]: one["messages"] for one in done.report["lost"] if one["messages"]}
+    assert (done.code, lost) == (0, {"EMPTY": 3, "USED": 3}), done.output
+    assert "Lost since the backup (6 known messages): APP > EMPTY, APP > USED." in done.report["sentence"]
+    rounds.publish(cluster, "USED.a", b"6")
+    assert [one.seq for one in oracle.dump(cluster, "USED")] == [1, 2, 3]

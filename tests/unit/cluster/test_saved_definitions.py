@@ -54,8 +54,7 @@ def test_a_damaged_configuration_is_refused(config):
 
 @pytest.mark.parametrize(("messages", "lost"), [(12, 7), (2, 2), (0, 0)])
 def test_finished_jobs_do_not_count_as_lost(messages, lost):
-    (held,) = take_inventory(NOW, DEAD, [], saved(messages=messages)).held
-    assert after_backup(vars(held), {"last_seq": 5}) == lost
+    assert after_backup({"last_seq": 12, "messages": messages}, {"last_seq": 5}) == lost
 
 
 def test_generated_names_differ_from_chosen_ones():

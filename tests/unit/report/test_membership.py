@@ -180,19 +180,19 @@ def test_losses_are_counted_from_the_last_picture() -> None:
     unknown = node_loss.conclude(facts)["sentence"]
     assert "Lost" not in unknown
     assert unknown == Mentions("Restored", "APP > ONE", "after the backup", "lost")
-    without = loss.losses(facts["removal"]["lost"], [])
+    without = loss.losses({}, facts["removal"]["lost"])
     assert without[0]["reason"] == Mentions("no backup", "empty")
 
 
 @pytest.mark.parametrize("status", ["failed", "unreachable"])
 def test_what_is_not_restored_counts_by_its_backup(status: str) -> None:
     one = {"stream": "ONE", "status": status, "since": "T", "messages": 30, "last_seq": 30, "reason": "no server"}
-    recovered = [{"account": "APP", "streams": [one], "consumers": []}]
+    facts = {"recovered": {"results": [{"account": "APP", "streams": [one], "consumers": []}]}}
     held = [{"account": "APP", "stream": "ONE", "last_seq": 37, "name": "APP > ONE"}]
-    (entry,) = loss.losses(held, recovered)
+    (entry,) = loss.losses(facts, held)
     assert entry["messages"] == 37
     # The removal itself did not take it: it was deleted before, to be held.
-    (entry,) = loss.losses([], recovered)
+    (entry,) = loss.losses(facts, [])
     assert (entry["stream"], entry["messages"]) == ("ONE", 30)
     assert "no server" in entry["reason"]
     previews = {"results": [{"item": "APP", "streams": [one]}]}

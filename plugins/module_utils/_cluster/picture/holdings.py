@@ -36,7 +36,6 @@ class Held:
     `certain` is false if several dead servers could have had it. `last_seq`: the last known sequence, of the time
     `as_of` (seconds since the epoch; `None`: now). `ephemeral`: a consumer that is not durable, so its client
     creates it again. `backup`: the path of the newest backup that has it; `backup_taken`: its time.
-    `messages`: how many of those in the saved cluster state the stream would still have.
     """
 
     account: str
@@ -49,7 +48,6 @@ class Held:
     ephemeral: bool = False
     backup: str = ""
     backup_taken: float | None = None
-    messages: int | None = None
 
     @property
     def label(self) -> str:

@@ -17,7 +17,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
 from ..._nats.offline import ephemeral_among, is_generated
 from ..._nats.pages import Lister, read_names
-from ..._snapshot.states import Key, State, remaining
+from ..._snapshot.states import Key, State
 from ..findings.losses import Earlier
 from .holdings import AccountNames, Held, LastPicture, live_keys
 from .model import Picture, key_of
@@ -88,16 +88,8 @@ def missing_names(picture: Picture, known: AccountNames) -> list[Held]:
 def of_last_picture(picture: Picture, last: LastPicture, peer: str) -> list[Held]:
     """Items with a copy on `peer` in the earlier picture, and without a live copy now."""
     live = live_keys(picture)
-    left = {(*one.key, ""): remaining(one, None, picture.server_time_ns) for one in last.states}
     return [
-        Held(
-            *key,
-            source="last_picture",
-            last_seq=last_seq,
-            as_of=last.taken,
-            ephemeral=key in last.ephemeral,
-            messages=left.get(key),
-        )
+        Held(*key, source="last_picture", last_seq=last_seq, as_of=last.taken, ephemeral=key in last.ephemeral)
         for key, (peers, last_seq) in sorted(last.copies.items())
         if peer in peers and key not in live
     ]

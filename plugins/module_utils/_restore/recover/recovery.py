@@ -326,6 +326,7 @@ class Recovery:
         info = await js.stream_info(config["name"])
         if limits := {key: config[key] for key, value in since.relaxed.items() if info.config.get(key) == value}:
             await js.update_stream({**info.config, **limits})
+            tracker.record()
 
         def expired(now: StreamInfo) -> bool:
             age = time_ns(now.server_now()) - time_ns(now.state.first_ts)
@@ -363,12 +364,13 @@ class Recovery:
             try:
                 if not self._check:
                     await self._session.js.update_stream(config)
+                    tracker.record()
             except ApiError as exc:
                 why = f"the stream exists, but the server refused to restore its subjects: {exc.message}"
                 done.append(Recovered(info.name, "failed", reason=why, failure=exc))
                 continue
             if info.name not in restored:
-                done.append(Recovered(info.name, "released", reason="its subjects are restored"))
+                done.append(self._of(info.name, "released", {info.name: info}, reason="its subjects are restored"))
         return done
 
 
@@ -620,6 +622,7 @@ async def _reset(js: JetStream, info: StreamInfo, record: ConsumerRecord, retent
         # Some deliver policies and older servers of a mixed cluster do not allow it.
         with contextlib.suppress(ApiError):
             await js.reset_consumer(stream, record.name, seq)
+            tracker.record()
             return []
     await js.delete_consumer(stream, record.name)
     tracker.record()

@@ -27,12 +27,7 @@ FILE = "latest-given-up.json"
 
 def restored(recovered: t.Iterable[Recovery]) -> list[str]:
     """The streams that came back from a backup, and how far, as `given_up` of jetstream_cluster_info takes them."""
-    streams = loss.by_stream(recovered)
-    return [
-        up_to(account, name, one["last_seq"])
-        for (account, name), one in sorted(streams.items())
-        if one["status"] == "restored"
-    ]
+    return [up_to(*key, one["last_seq"]) for key, one in loss.restored(recovered).items()]
 
 
 def restored_now(recovered: Recoveries | None) -> list[str]:

@@ -30,12 +30,19 @@ _MISSING = ("failed", "unreachable")
 _NO_BACKUPS = ("path_not_found", "path_not_backup", "set_not_found")
 
 
+class Extent(t.TypedDict, total=False):
+    last_seq: int | None
+    messages: int
+
+
 class LossFacts(ClusterFacts, total=False):
     """The facts of the runbooks about dead servers."""
 
     #: In check mode: the recovery and the hold of each account.
     previews: Recoveries
     previews_held: Recoveries
+    #: By account and stream: the last sequence in the saved cluster state, and the messages that would be left.
+    saved_streams: dict[str, dict[str, Extent]]
     #: What the tasks of the role registered.
     held: Recoveries
 
@@ -135,6 +142,15 @@ def by_stream(items: t.Iterable[Recovery]) -> dict[Key, RecoveredStream]:
     return {(item["account"], stream["stream"]): stream for item in items for stream in item.get("streams") or ()}
 
 
+def restored(items: t.Iterable[Recovery]) -> dict[Key, RecoveredStream]:
+    """The streams that are back at their backups. An interrupted run may have left only the release to this one."""
+    return {
+        key: one
+        for key, one in sorted(by_stream(items).items())
+        if one["status"] == "restored" or (one["status"] == "released" and one.get("live_seq") == one["last_seq"])
+    }
+
+
 def unrestored(facts: LossFacts) -> list[Key]:
     """Account and name of streams that a recovery has to do with yet, by the check mode results `previews`."""
     streams = by_stream(recoveries(facts, "previews"))
@@ -194,23 +210,25 @@ def removal(removed: Removal, server: str) -> list[ResultEntry]:
     return [entry_of("remove", server, removed, left)]
 
 
-def losses(
-    held: t.Iterable[Holding],
-    recovered: t.Sequence[Recovery],
-    older: t.Mapping[Key, Backup] | None = None,
-) -> list[Loss]:
+def last_known(facts: LossFacts, key: Key, listed: Holding) -> Extent:
+    """How far a lost stream was, according to the saved cluster state or else the listing of the dead server."""
+    return facts.get("saved_streams", {}).get(key[0], {}).get(key[1]) or {"last_seq": listed.get("last_seq")}
+
+
+def losses(facts: LossFacts, held: t.Collection[Holding], older: t.Mapping[Key, Backup] | None = None) -> list[Loss]:
     """Entries of a report's `lost`.
 
     `held`: what only the removed server had (jetstream_peer_remove's `lost`); empty where an earlier run removed it.
-    `recovered`: results of jetstream_account_recover, by account. `older`: backups that only older sets have.
+    It omits streams that the hold has recreated elsewhere. `older`: backups that only older sets have.
     """
-    streams = by_stream(recovered)
-    restored = {key: one for key, one in streams.items() if one["status"] == "restored"}
-    missing = {key: one for key, one in streams.items() if one["status"] in _MISSING}
+    recovered, on_hold = recoveries(facts, "recovered"), by_stream(recoveries(facts, "held"))
+    streams, back = by_stream(recovered), restored(recovered)
+    affected = {key for key, one in streams.items() if one["status"] in _MISSING or key in on_hold}
     known = {(one["account"], one["stream"]): one for one in held if not one.get("consumer")}
-    found = [_stream(key, known.get(key, {}), one) for key, one in sorted(restored.items())]
-    for key in sorted({*known, *missing} - {*restored}):
-        found.append(_unrestored(key, known.get(key, {}), streams.get(key), (older or {}).get(key)))
+    found = [_stream(key, last_known(facts, key, known.get(key, {})), one) for key, one in back.items()]
+    for key in sorted({*known, *affected} - {*back}):
+        extent = last_known(facts, key, known.get(key, {}))
+        found.append(_unrestored(key, extent, streams.get(key), (older or {}).get(key)))
     moved = {
         (item["account"], one["stream"], one["consumer"]): one
         for item in recovered
@@ -218,7 +236,7 @@ def losses(
     }
     for one in held:
         name = (one["account"], one["stream"], one.get("consumer", ""))
-        if one.get("consumer") and not one.get("ephemeral") and name[:2] not in restored and name[:2] not in known:
+        if one.get("consumer") and not one.get("ephemeral") and name[:2] not in back and name[:2] not in known:
             found.append(_consumer(name, moved.get(name)))
     return found
 
@@ -236,29 +254,29 @@ def _entry(
     }
 
 
-def after_backup(known: Holding, backup: Backup | RecoveredStream) -> int | None:
+def after_backup(known: Extent, backup: Backup | RecoveredStream) -> int | None:
     """How many messages the last picture saw after the backup; nothing if there is none, or if it is the older one."""
     last, saved = int(known.get("last_seq") or 0), backup.get("last_seq")
     return _retained(known, last - int(saved)) if last and saved is not None and last >= int(saved) else None
 
 
-def _retained(known: Holding, published: int | None) -> int | None:
+def _retained(known: Extent, published: int | None) -> int | None:
     """Of so many messages, those that the stream would still have. Finished jobs and expired messages are no loss."""
     left = known.get("messages")
     return published if left is None or published is None else min(published, left)
 
 
-def _stream(key: Key, known: Holding, restored: RecoveredStream) -> Loss:
-    last, count = known.get("last_seq"), after_backup(known, restored)
-    reason = f"{RESTORED}, up to sequence {restored['last_seq']}"
+def _stream(key: Key, known: Extent, stream: RecoveredStream) -> Loss:
+    last, count = known.get("last_seq"), after_backup(known, stream)
+    reason = f"{RESTORED}, up to sequence {stream['last_seq']}"
     if count is None:
         reason += "; the number of later messages is unknown"
     else:
         reason += f"; last known sequence {last}"
-    return _entry(*key, since=restored["since"], messages=count, reason=reason)
+    return _entry(*key, since=stream["since"], messages=count, reason=reason)
 
 
-def _unrestored(key: Key, known: Holding, seen: RecoveredStream | None, older: Backup | None) -> Loss:
+def _unrestored(key: Key, known: Extent, seen: RecoveredStream | None, older: Backup | None) -> Loss:
     last = known.get("last_seq")
     if seen is None and older:
         reason = f"now empty; restore it from the older set {older['set']} (see next)"
@@ -271,7 +289,6 @@ def _unrestored(key: Key, known: Holding, seen: RecoveredStream | None, older: B
     why = {
         "behind": "not restored: the stream has already accepted new messages",
         "failed": f"not restored: {seen['reason']}",
-        "released": "the backup has no messages; any published since are lost",
         "would_restore": "backup exists, but is not restored yet",
     }.get(str(seen["status"]), str(seen["reason"]))
     return _entry(*key, since=seen["since"], messages=count, reason=why)

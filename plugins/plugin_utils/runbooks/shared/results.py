@@ -129,7 +129,6 @@ class Holding(t.TypedDict, total=False):
     source: str
     last_seq: int | None
     ephemeral: bool
-    messages: int | None
     servers: list[str]
 
 
@@ -236,6 +235,7 @@ class RecoveredStream(t.TypedDict, total=False):
     since: str
     messages: int
     last_seq: int
+    live_seq: int | None
     deleted: bool
     changes: list[str]
     changes_complete: bool

@@ -17,13 +17,14 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import not_json, too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import definitions_in
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.definition import ConsumerDefinition, Definition
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import time_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import remaining, time_ns
 
 from . import comparison, files, records, restoring
-from .loss import Key
+from .loss import Key, LossFacts
 from .modules import Ask, FatalError
 from .results import Backup, Picture
 from .variables import ClusterVariables
@@ -32,8 +33,11 @@ _MOST_CHANGES = 10
 
 
 def read(ask: Ask, own: ClusterVariables) -> Picture:
-    """The file `last_picture`, or else the newest state that assess has saved; empty if none. Raises InputError."""
+    """The state in `last_picture`, or else the newest state that assess has saved; empty if none. Raises InputError."""
     default, named = comparison.picture_path(own), own.get("last_picture")
+    if named and is_address(named) and named != own["repository"]:
+        other: ClusterVariables = {**own, "repository": named}
+        return t.cast("Picture", records.read(ask, other))
     path = named if named and not is_address(named) else default
     content = files.read(ask, path).get("content") or "e30="
     try:
@@ -66,6 +70,17 @@ def read_if_usable(ask: Ask, own: ClusterVariables) -> tuple[Picture, str]:
         raise
     except InputError as exc:
         return {}, str(exc)
+
+
+def read_for_repair(ask: Ask, own: ClusterVariables, facts: LossFacts) -> Picture:
+    """The state, if usable. Adds the fact `saved_streams`, from which a repair counts lost messages."""
+    state = read_if_usable(ask, own)[0] if facts["last_picture"] else {}
+    now = int(server_time_of(facts["cluster"]) * SECOND)
+    facts["saved_streams"] = {}
+    for one in map(of_entry, state.get("streams") or ()):
+        account = facts["saved_streams"].setdefault(one.account, {})
+        account[one.stream] = {"last_seq": one.last_seq, "messages": remaining(one, None, now)}
+    return state
 
 
 def changes_since(backups: t.Mapping[Key, Backup], state: Picture) -> dict[Key, list[str]]:
