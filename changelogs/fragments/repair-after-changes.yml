@@ -8,6 +8,7 @@ bugfixes:
   - assess, node_loss, jetstream_peer_remove - an ephemeral consumer on a dead server is no loss, and blocks no repair.
   - quorum_loss - report the lost messages of streams whose server was shut down cleanly or has been dead for minutes.
   - node_loss, quorum_loss, salvage - a resumed run reports streams that it only had to release, and counts lost messages.
+  - node_loss, quorum_loss - read a saved cluster state from an object store also if the repository is a directory.
   - cluster_loss - count the lost messages of a stream that was recreated, before or after the loss.
   - Saved cluster states and accepted losses are compared with backups in server time.
 minor_changes:

@@ -38,7 +38,7 @@ from .shared.modules import (
     ran,
     refusal_words,
 )
-from .shared.repository import newest_backups, only_older, store_options, stored_backups
+from .shared.repository import newest_backups, only_older, source_options, stored_backups
 from .shared.results import Evacuation, Holding, Picture, RecoveredConsumer, RecoveredStream, Removal
 from .shared.runbook import Runbook
 from .shared.statefulset import HOLD, WIPE, StatefulSet
@@ -105,7 +105,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     )
     facts["accept_no_spare"] = own["accept_no_spare"]
     supervisor, lost = supervisor_of(ask, own), own["disk"] == "lost"
-    sources = {"accounts": own["accounts"], "last_picture": picture, **store_options(own)}
+    sources = {"accounts": own["accounts"], "last_picture": picture, **source_options(own)}
     if isinstance(supervisor, StatefulSet):
         facts["kubernetes"] = supervisor.look()
         server = facts["server"] = cluster.matching(server, facts["kubernetes"]["servers"]) or server

@@ -35,7 +35,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
-from .shared.repository import newest_backups, state_of, store_options, stored_backups
+from .shared.repository import newest_backups, source_options, state_of, store_options, stored_backups
 from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
 from .shared.statefulset import HOLD, WIPE, StatefulSet
@@ -128,7 +128,7 @@ Runner = StepRunner[Variables, Decision]
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
     facts.update({"dead": own["dead"] or [], "confirm": own["confirm_dead"]})
-    place, login = loss.need_store(ask, own), store_options(own)
+    place, login = loss.need_store(ask, own), source_options(own)
     picture = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
     facts["cluster"] = picture
     meta, supervisor = picture.get("meta") or {}, supervisor_of(ask, own)
@@ -146,7 +146,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     facts["rescue_options"] = {
         "confirmed_dead": off or facts["dead"],
         "last_picture": own["last_picture"] or None,
-        "backups": [own["repository"]] if not login and path_exists(ask, own["repository"]) else [],
+        "backups": [own["repository"]] if not store_options(own) and path_exists(ask, own["repository"]) else [],
         "place": own["repository"] if place else None,
         "accept_stale": own["accept_stale"],
     }
@@ -484,7 +484,7 @@ def _wait_for_snapshot(runner: Runner) -> None:
 
 def _elect_leader(runner: Runner) -> None:
     """Only with a leader can streams be held before their servers are back, empty and open to publishers."""
-    rescued = runner.ask(META_RESCUE, {**runner.decision["rescue"], **store_options(runner.own)})
+    rescued = runner.ask(META_RESCUE, {**runner.decision["rescue"], **source_options(runner.own)})
     # A survivor that never had a route cannot lead. It does when the others are back.
     if rescued.get("error") != "no_routes":
         runner.done["rescued"] = rescued

@@ -213,6 +213,29 @@ def test_quorum_loss(make_cluster: Any, apps: list[kit.App], s3: ObjectStore, tm
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("runbook", "dead"), [("node_loss", ["n2"]), ("quorum_loss", ["n2", "n3"])])
+def test_a_local_repository_with_the_saved_state_of_a_store(make_cluster, apps, s3, tmp_path, runbook, dead):
+    cluster = make_cluster(size=3, version="2.15.3", tags=kit.tags(3))
+    app = test_role_quorum_loss.stocked(cluster, apps, "n2")
+    jobs, local = Jobs(cluster, s3, tmp_path), tmp_path / "local"
+    # A module that gets no login must not look for one elsewhere.
+    jobs.environment |= dict.fromkeys(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), "unknown-key")
+    jobs.environment["AWS_ENDPOINT_URL"] = jobs.opens["store"]["endpoint"]
+    jobs.back_up()
+    jobs.module("backup_fetch", source=f"{jobs.address}/APP", path=str(local / "APP"))
+    app.fill("ONE", 7)
+    assert jobs.run("assess", assess_sample_interval=1).code == 0
+    for name in dead:
+        cluster.node(name).kill()
+    own = {"quorum_loss_dead": dead, "quorum_loss_confirm_dead": dead, "jetstream_save_path": str(tmp_path / "saved")}
+    if runbook == "node_loss":
+        own = {"node_loss_disk": "lost", "node_loss_server": "n2", "node_loss_confirm_dead": "n2"}
+    own |= {"jetstream_repository": str(local), "jetstream_store": jobs.opens["store"]}
+    report = done(jobs.run(runbook, **own, jetstream_last_picture=jobs.address))
+    assert {one["stream"]: one["messages"] for one in report["lost"]} == {"ONE": len(app.lost("ONE"))} == {"ONE": 7}
+
+
+@pytest.mark.slow
 def test_salvage(make_cluster: Any, apps: list[kit.App], s3: ObjectStore, tmp_path: Path) -> None:
     cluster = make_cluster(size=4, version="2.12.15")
     app, home = test_role_node_loss.stocked(cluster, apps)

@@ -23,7 +23,7 @@ from ..report import Draft, Json, result_entry, sentence_of
 from . import cluster, files, given_up, loss, pods, records, restoring, strays, verdict
 from .facts import ClusterFacts, Comparison
 from .modules import CLUSTER_INFO, STAT, Ask, StoredRecords, ran
-from .repository import store_options, stored_backups
+from .repository import source_options, store_options, stored_backups
 from .results import Finding, Picture
 from .variables import ClusterVariables
 
@@ -68,7 +68,7 @@ def known_before(
         return options, [verdict.not_checked(STORED_RECORDS, str(exc))]
     options["given_up"] += stored.get("given_up", ())
     if is_address(picture) or (picture == picture_path(own) and _is_newer(stored, taken)):
-        options.update(last_picture=picture if is_address(picture) else own["repository"], **store_options(own))
+        options.update(last_picture=picture if is_address(picture) else own["repository"], **source_options(own))
     return options, unread
 
 

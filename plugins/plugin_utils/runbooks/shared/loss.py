@@ -20,7 +20,7 @@ from ..report import Loss, ResultEntry, Step, Warnings, in_account, result_entry
 from .cluster import whole_again
 from .facts import ClusterFacts, Output, Recoveries
 from .modules import Ask, Module, entry_of, has_failed, ran
-from .repository import store_login, store_options, stored_backups
+from .repository import source_options, store_login, store_options, stored_backups
 from .results import Backup, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
 from .variables import ClusterVariables, connection_of
 
@@ -66,7 +66,7 @@ def each_account(
     `salvaged`: a path to read instead of the repository. `streams`: limits it to these accounts and their streams.
     `more`: further options of the module.
     """
-    root, store = (salvaged, store_login(own)) if salvaged else (own["repository"], store_options(own))
+    root, store = (salvaged, store_login(own)) if salvaged else (own["repository"], source_options(own))
     found: list[Recovery] = []
     for name in (str(one["name"]) for one in own["accounts"] if streams is None or one["name"] in streams):
         options = {"path": f"{root}/{account_directory_name(name)}", "placement": own["placement"] or None, **store}

@@ -19,7 +19,7 @@ from ..report import Json
 from .facts import ClusterFacts
 from .modules import BACKUP_INFO, INFO, Ask, checked, ran
 from .results import Backup, Backups, BackupSet, Drill, OfAccount, Transfer
-from .variables import BaseVariables
+from .variables import BaseVariables, ClusterVariables
 
 # Directories outside of finished sets.
 _NO_SET = ("unfinished", "foreign")
@@ -39,6 +39,11 @@ def store_options(own: BaseVariables) -> Json:
         return {}
     options = store_login(own)
     return {**options, "as_of": own["as_of"]} if own.get("as_of") else options
+
+
+def source_options(own: ClusterVariables) -> Json:
+    """`store_options` for modules that also open `last_picture`, which can be a URL beside a local repository."""
+    return store_options(own) or (store_login(own) if is_address(str(own.get("last_picture"))) else {})
 
 
 def stored_backups(ask: Ask, own: BaseVariables) -> Backups:
