@@ -126,7 +126,7 @@ async def _coming(endpoint: Endpoint, one: Stage, end: int) -> set[int]:
             if info.delivered and info.delivered.stream_seq > end:
                 return found  # it is ahead of its stream
             with contextlib.suppress(nats.errors.TimeoutError, asyncio.TimeoutError):
-                for message in await subscription.fetch(min(500, info.num_pending or 1), timeout=0.2):
+                for message in await subscription.fetch(min(500, info.num_pending + info.num_ack_pending), timeout=0.2):
                     found.add(message.metadata.sequence.stream)
                     await message.ack()
         raise AssertionError(f"{one.stream} does not deliver all its jobs: {info}")
