@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import functools
+import importlib
 import os
 import struct
 from collections.abc import Iterator
@@ -267,8 +269,31 @@ def stored_frame(data: Buffer) -> bytes:
     """Return one STORED chunk. data has at most MAX_BLOCK bytes."""
     if len(data) > MAX_BLOCK:
         raise ValueError(f"a block holds at most {MAX_BLOCK} bytes")
-    size = (len(data) + _CHECKSUM).to_bytes(3, "little")
-    return b"".join((bytes((STORED,)), size, masked(crc32c(data)).to_bytes(_CHECKSUM, "little"), data))
+    return _chunk(STORED, data, data)
+
+
+def _chunk(kind: int, data: Buffer, encoded: Buffer) -> bytes:
+    size = (len(encoded) + _CHECKSUM).to_bytes(3, "little")
+    return b"".join((bytes((kind,)), size, masked(crc32c(data)).to_bytes(_CHECKSUM, "little"), encoded))
+
+
+@functools.cache
+def compressor() -> Callable[[Buffer], Buffer] | None:
+    """Return cramjam's Snappy block encoder, or None without that library. Every Snappy block is a valid S2 block."""
+    try:
+        compress: Callable[[Buffer], Buffer] = importlib.import_module("cramjam").snappy.compress_raw
+    except (ImportError, AttributeError):
+        return None
+    return compress
+
+
+def encode_frames(data: Buffer) -> Iterator[bytes]:
+    """Return data as chunks. A chunk is compressed if cramjam is installed and that makes it smaller."""
+    compress = compressor()
+    for pos in range(0, len(data), STORED_BLOCK):
+        block = data[pos : pos + STORED_BLOCK]
+        encoded = compress(block) if compress else block
+        yield _chunk(COMPRESSED, block, encoded) if len(encoded) < len(block) else stored_frame(block)
 
 
 def stored_frames(data: Buffer, block: int = STORED_BLOCK) -> Iterator[bytes]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import BinaryIO
 
-from ..codec.s2 import STORED_BLOCK, encode_stored, salt, stored_frames
+from ..codec.s2 import STORED_BLOCK, encode_frames, encode_stored, salt
 from ..v2.reader import MAGIC, Message, write_entry
 from .reader import Moment
 
@@ -50,5 +50,5 @@ class TailWriter:
         return position
 
     def _flush(self) -> None:
-        self._file.writelines(stored_frames(b"".join(self._pieces)))
+        self._file.writelines(encode_frames(b"".join(self._pieces)))
         self._pieces, self._size = [], 0
