@@ -68,6 +68,8 @@ class _Hooks:
         self.first_info: Json | None = None
         self.owner: Connection | None = None
         self.raw: dict[int, Take] = {}
+        #: See `deliveries.deliver_in_batches`.
+        self.batched: dict[int, t.Any] = {}
 
     @property
     def ssl_context(self) -> ssl.SSLContext:

@@ -442,6 +442,7 @@ class Connection:
         if subscription in self._lasting:
             self._lasting.remove(subscription)
         subscription.client.raw.pop(subscription.number, None)
+        subscription.client.batched.pop(subscription.number, None)
         direct = self._direct if subscription.client is self._client else None
         if direct is not None:
             direct.receivers.pop(subscription.number, None)

@@ -129,7 +129,8 @@ def take_over(client: t.Any) -> DirectReader | None:
     """Begin to read for a client of nats-py. `None` over a WebSocket, and if the client is within a message."""
     try:
         link, parser = client._transport, client._ps  # noqa: SLF001  nats-py has no other way to its socket
-        unread = link._io_reader._buffer or parser.buf or parser.state != type(parser)(None).state  # noqa: SLF001
+        busy = parser.busy if hasattr(parser, "busy") else parser.buf or parser.state != type(parser)(None).state
+        unread = link._io_reader._buffer or busy  # noqa: SLF001
         transport = link._io_writer.transport  # noqa: SLF001
     except AttributeError:
         return None

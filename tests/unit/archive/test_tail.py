@@ -105,6 +105,20 @@ def increment(stream: Stream, after: int, path: Path) -> Moment:
     return moment
 
 
+@pytest.mark.parametrize("first", [1, 16_000, 2**21 - 1500, 2**63 - 1500])
+@pytest.mark.parametrize("time_ns", [-3000, 1_800_000_000_123_456_789, 2**62 - 10**9])
+def test_batches_are_encoded_like_single_messages(tmp_path: Path, first: int, time_ns: int) -> None:
+    messages = [
+        Message(first + at, time_ns + 999_331 * at, "s.\udcff" * (1 + at % 50), b"h" * (at % 3 * 70), at, b"x" * at)
+        for at in range(1400)
+    ]
+    with (tmp_path / "tail").open("wb") as file:
+        writer = TailWriter(file)
+        writer.messages(messages)
+        writer.finish(Stream(last=messages[-1].sequence).moment(0, len(messages)))
+    assert list(read_tail(tmp_path / "tail"))[:-1] == messages
+
+
 STEPS = st.lists(st.tuples(st.integers(0, 8), st.sampled_from([0, 0, 0.3, 1])), min_size=1, max_size=6)
 
 

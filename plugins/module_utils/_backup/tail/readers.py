@@ -10,7 +10,10 @@ import asyncio
 import bisect
 import collections
 import dataclasses
+import functools
+import itertools
 import json
+import operator
 import re
 import time
 import typing as t
@@ -21,6 +24,7 @@ from ..._base.times import ZERO, parse_ns
 from ..._base.waiting import Deadline, within
 from ..._nats.api import JetStream
 from ..._nats.connection import Connection, Take
+from ..._nats.deliveries import TakeBatch, deliver_in_batches, numbers
 from ..._nats.errors import NO_CONSUMER, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json, StoredMessage, StreamInfo
 from ..._snapshot.ranges import Ranges
@@ -64,6 +68,7 @@ _MOST = 5000
 _WINDOW = 64
 # A work queue is asked for each message, one after the other.
 _MOST_SINGLE = 1000
+_SEQUENCE, _HEADER, _SIZE = map(operator.attrgetter, ("sequence", "header", "payload_size"))
 
 
 # ------------------------------------------------------------
@@ -102,7 +107,7 @@ class Intake:
         self._known = self._base = before.last, self._time_ns
         self._doubtful = {before.last: self._base}
         self._replaced = 0
-        self._waiting: collections.deque[Message] = collections.deque()
+        self._waiting: list[Message] = []
         self._bytes = 0
         # The first and last sequences of the ranges that did not come.
         self._skipped = array("Q"), array("Q")
@@ -140,23 +145,32 @@ class Intake:
         """From here on, the server may have another stream. If so, the message at `position` is another one."""
         self._doubtful.setdefault(self.position, self._known)
 
-    def take(self, message: Message) -> None:
-        """Take the next message. Its sequence is `position` for the first one of a reader, else higher."""
-        sequence = message.sequence
+    def take(self, *messages: Message) -> None:
+        """Take the next messages. The first one of a reader can have the sequence `position`; all others are higher."""
         self.heard = time.monotonic()
+        following = list(range(self.position + 1, self.position + 1 + len(messages)))
+        new = messages if list(map(_SEQUENCE, messages)) == following else tuple(filter(self._advance, messages))
+        if not new:
+            return
+        self.position, self._time_ns = self._known = new[-1][:2]
+        size = _size(new) + _COST * len(new)
+        self._bytes += size
+        if self._buffer is not None:
+            self._buffer.free -= size
+        self._waiting += new
+
+    def _advance(self, message: Message) -> bool:
+        """Move `position` to a message, and return whether it is new."""
+        sequence = message.sequence
         if sequence <= self.position:
             self._doubtful.pop(sequence, None)
             if message.time_ns != self._time_ns or sequence < self.position:
                 self._replaced = sequence
-            return
+            return False
         if sequence != self.position + 1:
             self._skip(sequence - 1)
-        self.position, self._time_ns = self._known = sequence, message.time_ns
-        size = message.payload_size + len(message.header) + _COST
-        self._bytes += size
-        if self._buffer is not None:
-            self._buffer.free -= size
-        self._waiting.append(message)
+        self.position, self._time_ns = sequence, message.time_ns
+        return True
 
     def absent(self, sequence: int) -> None:
         """Nothing exists behind `position` up to this sequence."""
@@ -176,15 +190,13 @@ class Intake:
         """Hand everything up to `limit` to the sink. Raises TailError if the stream is another one now."""
         if self._replaced:
             raise ContinuityError(self._stream, OTHER.format(self._replaced))
-        batch, waiting, size = [], self._waiting, 0
-        while waiting and waiting[0].sequence <= self.limit:
-            message = waiting.popleft()
-            size += message.payload_size + len(message.header)
-            batch.append(message)
-        if not batch:
+        count = bisect.bisect_left(self._waiting, (self.limit + 1,))
+        if not count:
             return
+        batch, self._waiting = self._waiting[:count], self._waiting[count:]
+        size = _size(batch)
         self._bytes -= size + _COST * len(batch)
-        self._recent.extend((message.sequence, message.time_ns) for message in batch[-_RECENT:])
+        self._recent.extend(map(operator.itemgetter(0, 1), batch[-_RECENT:]))
         self.released += size
         meter.moved(self._stream, size)
         done = self._sink(batch)
@@ -219,6 +231,10 @@ class Intake:
         return found
 
 
+def _size(messages: t.Sequence[Message]) -> int:
+    return int(sum(map(_SIZE, messages)) + sum(map(len, map(_HEADER, messages))))
+
+
 def _discard(_messages: list[Message]) -> None:
     """The sink of a parked intake, which releases nothing."""
 
@@ -238,7 +254,7 @@ class Taker(t.Protocol):
     @property
     def full(self) -> bool: ...
     def start(self) -> int: ...
-    def take(self, message: Message) -> None: ...
+    def take(self, *messages: Message) -> None: ...
     def absent(self, sequence: int) -> None: ...
     async def release(self) -> None: ...
 
@@ -289,7 +305,7 @@ class PushReader:
     async def _begin(self, sequence: int) -> Inbox:
         self._count, self._broken, self._flow = 0, False, ""
         inbox = self._inbox = Inbox(self._js.connection, self._take, "" if self.lasting else "$js.fc.")
-        await inbox.open()
+        await inbox.open(self._take_batch)
         name = self._info.name
         request = {"stream_name": name, "config": self._config(inbox.subject)}
         try:
@@ -345,22 +361,31 @@ class PushReader:
             await inbox.close()
 
     def _take(self, subject: bytes, reply: bytes, header: bytes, payload: bytes) -> t.Awaitable[t.Any] | None:
+        if reply.startswith(b"$JS.ACK."):
+            return self._take_batch([subject], [reply], [header], [payload])
+        if not self._broken:
+            self._control(reply, header)
+        return None
+
+    def _take_batch(
+        self, subjects: list[bytes], replies: list[bytes], headers: list[bytes], payloads: list[bytes]
+    ) -> t.Awaitable[t.Any] | None:
         if self._broken:
             return None
-        if not reply.startswith(b"$JS.ACK."):
-            self._control(reply, header)
-            return None
         # $JS.ACK[.<domain>.<account>].<stream>.<consumer>.<deliveries>.<sequence>.<count>.<time>.<pending>[.<token>]
-        words = reply.split(b".")
-        at = 5 if len(words) == 9 else 7
-        self._count += 1
-        was_full = self._intake.full
-        if int(words[at + 1]) != self._count or was_full:
+        words, count = b".".join(replies).split(b"."), len(replies)
+        width = len(words) // count
+        at = 5 if width == 9 else 7
+        found = numbers(words[at::width] + words[at + 1 :: width] + words[at + 2 :: width])
+        expected = list(range(self._count + 1, self._count + 1 + count))
+        self._count += count
+        if found[count:-count] != expected or self._intake.full:
             self._broken = True
             return None
-        self._intake.take(
-            Message(int(words[at]), int(words[at + 2]), subject_text(subject), header, len(payload), payload)
-        )
+        texts = subject_text(b" ".join(subjects)).split(" ")
+        fields = zip(found, found[-count:], texts, headers, map(len, payloads), payloads)
+        # Message() would run Python code for each.
+        self._intake.take(*map(tuple.__new__, itertools.repeat(Message), fields))
         if self._draining and self._intake.full:
             self._room.clear()
             return self._room.wait()
@@ -516,14 +541,16 @@ class Inbox:
         self._subscription: t.Any = None
         self._unwatch: t.Callable[[], None] = lambda: None
 
-    async def open(self) -> None:
-        """Subscribe."""
+    async def open(self, batches: TakeBatch | None = None) -> None:
+        """Subscribe. `batches`: as in `deliver_in_batches`."""
 
-        def take(subject: bytes, reply: bytes, header: bytes, payload: bytes) -> t.Awaitable[t.Any] | None:
+        def take(taker: t.Callable[..., t.Any], *parts: t.Any) -> t.Any:
             self._arrived.set()
-            return self._take(subject, reply, header, payload)
+            return taker(*parts)
 
-        self._subscription = await self._connection.subscribe_raw(self.subject, take)
+        self._subscription = await self._connection.subscribe_raw(self.subject, functools.partial(take, self._take))
+        if batches:
+            deliver_in_batches(self._subscription, functools.partial(take, batches))
         self._unwatch = self._connection.watch(self._on_connection)
 
     async def close(self) -> None:
@@ -568,9 +595,9 @@ class _Sequences:
         self.found.clear()
         return 1
 
-    def take(self, message: Message) -> None:
-        self.found.append(message.sequence)
-        self.position = message.sequence
+    def take(self, *messages: Message) -> None:
+        self.found += map(_SEQUENCE, messages)
+        self.position = self.found[-1]
 
     def absent(self, sequence: int) -> None:
         self.position = max(self.position, sequence)

@@ -66,10 +66,10 @@ class _Taker:
     def start(self) -> int:
         return self.position + 1
 
-    def take(self, message: Message) -> None:
-        self.position = message.sequence
-        self._bytes += message.payload_size + len(message.header) + _COST
-        self._waiting.append(message)
+    def take(self, *messages: Message) -> None:
+        self.position = messages[-1].sequence
+        self._bytes += sum(one.payload_size + len(one.header) + _COST for one in messages)
+        self._waiting += messages
 
     def absent(self, sequence: int) -> None:
         self.position = max(self.position, sequence)
