@@ -26,6 +26,7 @@ options:
         RV(ignore:result_file) and RV(ignore:omitted). This behavior remains supported, so playbooks written for
         version 1.0.0 keep working. V(none) or C(no_log) disables it.
       - The cache file is stored in C(~/.cache/natsops) or E(NATSOPS_CACHE_PATH), and is readable only by its owner.
+        C(/var/tmp/natsops-<uid>) replaces a home directory that other users can write to.
         A later task with a large result deletes it after one day, or sooner if the cache files total 500 MB.
       - If the file cannot be written at the end of the run, the module warns and returns the complete result.
     type: path

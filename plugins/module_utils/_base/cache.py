@@ -16,9 +16,10 @@ import stat
 import time
 
 from .files import SIDE_FILE, FileError, make_directories, read_bytes, replace_file, write_new
-from .homes import usable_home
+from .homes import last_resort, usable_home
 from .lookup import entries, exists
 
+_IN_HOME = ".cache/natsops"
 #: Older results go after so many seconds, or if all results together have more bytes.
 _RESULTS_AGE, _RESULTS_SIZE = 86400, 500_000_000
 _RESULT = re.compile(r"result-[0-9a-f]{16}\.json")
@@ -30,13 +31,20 @@ def cache_directory() -> str:
     It is `natsops` in the user's cache, or NATSOPS_CACHE_PATH. If that variable is empty, there is none.
     """
     wanted, base = os.environ.get("NATSOPS_CACHE_PATH"), os.environ.get("XDG_CACHE_HOME")
-    if wanted is None:
-        wanted = os.path.join(base, "natsops") if base else usable_home(".cache/natsops")
-    if not os.path.isabs(wanted):
-        return ""
+    if wanted is None and base:
+        wanted = os.path.join(base, "natsops")
+    if wanted is not None:
+        return _private_directory(os.path.realpath(wanted)) if os.path.isabs(wanted) else ""
+    # The home is group-writable in every execution environment.
+    in_home = _private_directory(os.path.realpath(usable_home(_IN_HOME)))
+    return in_home or _private_directory(os.path.join(last_resort(), _IN_HOME))
+
+
+def _private_directory(wanted: str) -> str:
+    """Create and return a directory; empty if its path has a symbolic link, or another user could modify it."""
     path = os.sep
     try:
-        for name in os.path.realpath(wanted).split(os.sep):
+        for name in wanted.split(os.sep):
             path = os.path.join(path, name)
             if not exists(path):
                 os.mkdir(path, 0o700)

@@ -33,7 +33,7 @@ def usable_home(below: str) -> str:
             nearest = nearest_existing(path)
             if nearest == path or os.access(nearest, os.W_OK | os.X_OK):
                 return path
-    return os.path.join(_substitute(), below)
+    return os.path.join(last_resort(), below)
 
 
 def state_directory(name: str) -> str:
@@ -44,16 +44,17 @@ def state_directory(name: str) -> str:
 
 def is_last_resort(path: str) -> bool:
     """Whether `usable_home` has found no home for this path. The system may delete old files there."""
-    return path.startswith(_substitute() + os.sep)
+    return path.startswith(last_resort() + os.sep)
 
 
-def _substitute() -> str:
+def last_resort() -> str:
+    """The substitute for a home directory. Another user may have created it: see `require_private`."""
     return os.path.join(_SHARED, f"natsops-{os.geteuid()}")
 
 
 def require_private(path: str) -> None:
     """Raise FileError if `path` is in the last resort, and another user has created that or can enter it."""
-    home = _substitute()
+    home = last_resort()
     found = status(home) if is_last_resort(path) else None
     if found and (not stat.S_ISDIR(found.st_mode) or found.st_uid != os.geteuid() or found.st_mode & 0o077):
         raise FileError(

@@ -9,6 +9,7 @@ import os
 from pathlib import Path
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import homes
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.cache import cache_directory
 
 
@@ -33,4 +34,20 @@ def test_another_owner(cache: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_switched_off(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NATSOPS_CACHE_PATH", "")
+    assert cache_directory() == ""
+
+
+def test_a_group_writable_home_as_in_an_execution_environment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (home := tmp_path / "runner").mkdir()
+    home.chmod(0o775)
+    monkeypatch.setenv("HOME", str(home))
+    monkeypatch.delenv("NATSOPS_CACHE_PATH")
+    monkeypatch.delenv("XDG_CACHE_HOME", raising=False)
+    monkeypatch.setattr(homes, "_SHARED", str(tmp_path))
+    private = tmp_path / f"natsops-{os.geteuid()}"
+    assert cache_directory() == str(private / ".cache/natsops")
+    private.chmod(0o770)
+    assert cache_directory() == ""
+    private.chmod(0o700)
+    private.symlink_to(private.rename(tmp_path / "elsewhere"))
     assert cache_directory() == ""
