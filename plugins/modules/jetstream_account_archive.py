@@ -80,6 +80,7 @@ options:
     type: str
     default: archive
 extends_documentation_fragment:
+  - natsops.jetstream.accelerators
   - natsops.jetstream.streams
   - natsops.jetstream.progress
   - natsops.jetstream.result

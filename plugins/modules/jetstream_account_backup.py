@@ -114,6 +114,7 @@ options:
   take_over:
     version_added: 1.1.0
 extends_documentation_fragment:
+  - natsops.jetstream.accelerators
   - natsops.jetstream.streams
   - natsops.jetstream.progress
   - natsops.jetstream.result

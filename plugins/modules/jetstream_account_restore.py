@@ -82,6 +82,7 @@ options:
   identity_command:
     version_added: 1.1.0
 extends_documentation_fragment:
+  - natsops.jetstream.accelerators
   - natsops.jetstream.streams
   - natsops.jetstream.progress
   - natsops.jetstream.result

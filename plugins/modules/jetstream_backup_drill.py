@@ -97,6 +97,7 @@ notes:
     temporary server, which is not reported as a difference.
   - Memory streams are restored to memory storage.
 extends_documentation_fragment:
+  - natsops.jetstream.accelerators
   - natsops.jetstream.streams
   - natsops.jetstream.identity
   - natsops.jetstream.store

@@ -96,6 +96,7 @@ notes:
   - Compiled code is cached in C(~/.cache/natsops), provided that no other user can write to that directory.
   - Install C(google-crc32c) for faster checksums.
 extends_documentation_fragment:
+  - natsops.jetstream.accelerators
   - natsops.jetstream.identity
   - natsops.jetstream.store
   - natsops.jetstream.progress

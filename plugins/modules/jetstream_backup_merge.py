@@ -50,6 +50,7 @@ options:
     choices: [auto, V1, V2]
     default: auto
 extends_documentation_fragment:
+  - natsops.jetstream.accelerators
   - natsops.jetstream.streams
   - natsops.jetstream.attributes.full
   - natsops.jetstream.progress

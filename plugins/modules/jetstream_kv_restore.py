@@ -101,6 +101,7 @@ options:
       - The temporary file is anonymous, so a killed run does not leave it behind.
     type: path
 extends_documentation_fragment:
+  - natsops.jetstream.accelerators
   - natsops.jetstream.progress
   - natsops.jetstream.warnings
   - natsops.jetstream.store

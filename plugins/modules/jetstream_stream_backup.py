@@ -34,6 +34,7 @@ options:
     type: path
     required: true
 extends_documentation_fragment:
+  - natsops.jetstream.accelerators
   - natsops.jetstream.progress
   - natsops.jetstream.warnings
   - natsops.jetstream.backup

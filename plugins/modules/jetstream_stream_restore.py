@@ -51,6 +51,7 @@ options:
   identity_command:
     version_added: 1.2.0
 extends_documentation_fragment:
+  - natsops.jetstream.accelerators
   - natsops.jetstream.progress
   - natsops.jetstream.warnings
   - natsops.jetstream.restore

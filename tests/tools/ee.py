@@ -16,6 +16,8 @@ from tools import build, checkout, cores
 DEFINITION = checkout.ROOT / "execution-environment.yml"
 #: What jobs import.
 LIBRARIES = ("nats", "nkeys", "google_crc32c", "obstore", "obstore.auth.boto3", "pyrage", "prometheus_client")
+#: The image has them if they have wheels.
+ACCELERATORS = ("cramjam", "numba")
 
 
 def check_context(scratch: Path) -> list[str]:
@@ -35,6 +37,15 @@ def check_context(scratch: Path) -> list[str]:
     return steps
 
 
+def check_without_wheels(scratch: Path, steps: list[str]) -> None:
+    """The image's step for the accelerators must try each of them, and succeed although pip finds none."""
+    (step,) = (one.removeprefix("RUN ") for one in steps if "--only-binary" in one)
+    variables = {"PYCMD": sys.executable, "PIP_NO_INDEX": "1", "PIP_TARGET": str(scratch / "libraries")}
+    done = subprocess.run(["/bin/sh", "-c", step], env=variables, capture_output=True, text=True, check=True)
+    if not all(f"No matching distribution found for {name}" in done.stderr for name in ACCELERATORS):
+        raise build.BuildError(f"the execution environment does not try to install each accelerator:\n{done.stderr}")
+
+
 def check_smoke(scratch: Path) -> None:
     """Install the collection as the image does, beside the newest ansible-core and the image's requirements. Use it."""
     programs = cores.environment(cores.OLDEST_AND_NEWEST[1], checkout.ROOT / "tests" / "requirements" / "ee.txt").parent
@@ -48,7 +59,7 @@ def check_smoke(scratch: Path) -> None:
         stdout=subprocess.DEVNULL,
         check=True,
     )
-    subprocess.run([programs / "python", "-c", f"import {', '.join(LIBRARIES)}"], check=True)
+    subprocess.run([programs / "python", "-c", f"import {', '.join(LIBRARIES + ACCELERATORS)}"], check=True)
     play = scratch / "play.yml"
     play.write_text(build.PLAY, encoding="utf-8")
     extra = json.dumps({"empty": str(empty), "ansible_python_interpreter": str(programs / "python")})
@@ -72,6 +83,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as directory:
         try:
             steps = check_context(Path(directory))
+            check_without_wheels(Path(directory), steps)
             check_smoke(Path(directory))
         except (build.BuildError, cores.CoreError, subprocess.CalledProcessError) as error:
             print(error, file=sys.stderr)

@@ -58,8 +58,8 @@ argument_specs:
         default: {}
       backup_host_requirements:
         description: >-
-          List of additional lines for the pip requirements file, such as V(numba), V(--no-index) or V(--find-links
-          /srv/wheels).
+          List of additional lines for the pip requirements file, such as V(--no-index) or V(--find-links /srv/wheels).
+          The role also installs C(cramjam) and C(numba) if pip finds their wheels. List them here to require them.
         type: raw
         default: []
       backup_host_python:

@@ -8,7 +8,7 @@
     __backup_host_digest: sha256sum {{ __backup_host_inputs | map('quote') | join(' ') }}
     __backup_host_due: >-
       {{ __backup_host_proven.rc != 0 or __backup_host_pip is changed or __backup_host_account is changed
-         or __backup_host_directories.results | select('changed') | list is truthy }}
+         or (__backup_host_directories.results + __backup_host_accelerators.results) | select('changed') | list is truthy }}
   block:
     - name: Check whether a backup has succeeded with this configuration
       ansible.builtin.shell: test -f {{ __backup_host_stamp }} && test "$({{ __backup_host_digest }})" = "$(cat {{ __backup_host_stamp }})"

@@ -8,6 +8,9 @@ __backup_host_has_user: "{{ __backup_host_id.rc == 0 or not ansible_check_mode }
 __backup_host_owner: "{{ backup_host_user if __backup_host_has_user else 'root' }}"
 __backup_host_group: "{{ __backup_host_account.group | default(0) }}"
 __backup_host_python_packages: {Debian: python3-venv, RedHat: python3.12, Suse: python311}
+__backup_host_pip_install: >-
+  {{ __backup_host_paths.venv }}/bin/python -Im pip install --disable-pip-version-check --no-input --no-cache-dir
+  --requirement {{ __backup_host_paths.config }}/requirements.txt
 
 # The role removes only the paths in this record, and the units with this header.
 __backup_host_record: "{{ backup_host_config_path }}/created.json"
