@@ -4,19 +4,23 @@
 
 """Settings for the short life of a module's process. They change only its speed and memory.
 
-The importer saves most in a small backup, and the other two in a full check.
+The importer and the lazy methods shorten the start. The memory settings matter most in a full verification.
 """
 
 from __future__ import annotations
 
 import atexit
 import ctypes
+import dataclasses
+import functools
 import gc
 import os
 import sys
+import typing as t
 import zipimport
 
 _UTILS = os.path.dirname(os.path.dirname(__file__))
+_PACKAGE = __name__.rsplit(".", 2)[0]
 # Parameters of mallopt(3).
 _TRIM_THRESHOLD, _MMAP_THRESHOLD, _ARENA_MAX = -1, -3, -8
 
@@ -35,12 +39,55 @@ class _Packed(zipimport.zipimporter):
         return os.path.join(name, "__init__.py") if self.is_package(fullname) else f"{name}.py"
 
 
+class _LazyMethod:
+    """A generated method of a dataclass. It is compiled at its first use, and then replaces this object."""
+
+    def __init__(self, name: str, create: t.Callable[[], t.Any]) -> None:
+        self.__name__ = self.__qualname__ = name
+        self._create = create
+        self._function: t.Any = None
+
+    def _compiled(self) -> t.Any:
+        self._function = self._function or self._create()
+        return self._function
+
+    def __call__(self, *arguments: t.Any) -> t.Any:
+        """`__repr__` is called through a wrapper, so it is never looked up in the class."""
+        return self._compiled()(*arguments)
+
+    def __get__(self, instance: object, owner: type) -> t.Any:
+        function = self._compiled()
+        for base in owner.__mro__:
+            if vars(base).get(self.__name__) is self:
+                function.__qualname__ = f"{base.__qualname__}.{self.__name__}"
+                setattr(base, self.__name__, function)
+        return function.__get__(instance, owner)
+
+
+def _defer_dataclass_methods() -> None:
+    """Python compiles six methods for each frozen dataclass. That is a third of a module's start, and few are used.
+
+    This wraps a private function, which is the same from Python 3.9 to 3.12. Later versions compile once per class.
+    """
+    create = vars(dataclasses).get("_create_fn")
+    if create is None or sys.version_info >= (3, 13):
+        return
+
+    def deferred(name: str, *arguments: t.Any, **options: t.Any) -> t.Any:
+        later = functools.partial(create, name, *arguments, **options)
+        is_ours = (options.get("globals") or {}).get("__name__", "").startswith(_PACKAGE)
+        return _LazyMethod(name, later) if is_ours else later()
+
+    vars(dataclasses)["_create_fn"] = deferred
+
+
 def tune() -> None:
     """Apply the settings. Call it before the other imports."""
     if isinstance(sys.path_importer_cache.get(_UTILS), zipimport.zipimporter):
         sys.path_hooks.insert(0, _Packed)
         for path in [one for one in sys.path_importer_cache if one.startswith(_UTILS)]:
             del sys.path_importer_cache[path]
+    _defer_dataclass_methods()
     # By default, Python looks for garbage after every 700 new objects. A module makes hardly any.
     gc.set_threshold(20_000)
     # Python would search all objects for garbage before it ends.

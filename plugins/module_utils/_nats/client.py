@@ -14,6 +14,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import json
+import re
 import ssl
 import typing as t
 
@@ -25,6 +26,7 @@ from .library import TESTED, UNTESTED_FROM, VERSION, nats_client
 from .model import Json
 
 _READ_SIZE = 1 << 20
+_STATUS_LINE = re.compile(rb"NATS/1\.0 (\d{3})(?: ([ -~]+))?\r\n")
 #: The methods that `_Hooks` overrides, with their first parameters.
 _HOOKS = {"_process_msg": ["self", "sid", "subject", "reply", "data", "headers"], "_process_info": ["self", "info"]}
 _CONNECT_HOOK = {"_connect_command": ["self"]}
@@ -41,7 +43,7 @@ def make_client(tls: ssl.SSLContext | None, greeted: t.Callable[[Json], None], l
         nats_client.DEFAULT_BUFFER_SIZE = _READ_SIZE
     else:
         _require_hooks({**_HOOKS, **(_CONNECT_HOOK if logins else {})})
-    overrides = (_Cancellable, _Uncopied, _Probing) if TESTED else (_PubliclyCancellable,)
+    overrides = (_Cancellable, _Uncopied, _StatusLines, _Probing) if TESTED else (_PubliclyCancellable,)
     return type("Client", (_Hooks, *overrides, nats_client.Client), {})(tls, greeted, logins)
 
 
@@ -139,6 +141,18 @@ class _Uncopied:
         await self._send_command(b"\r\n")
         if self._flush_queue.empty():
             await self._flush_pending()
+
+
+class _StatusLines:
+    """Parses status lines. The library would import all of `nats.js` for two constants: see library.py."""
+
+    async def _process_headers(self, headers: bytes | None) -> t.Any:
+        line = _STATUS_LINE.match(headers) if headers else None
+        if line is None:
+            return await super()._process_headers(headers)  # type: ignore[misc]
+        found = {name: text.decode() for name, text in zip(("Status", "Description"), line.groups()) if text}
+        others = await super()._process_headers(b"NATS/1.0\r\n" + line.string[line.end() :])  # type: ignore[misc]
+        return {**found, **(others or {})}
 
 
 class _Probing:

@@ -23,8 +23,8 @@ _BETWEEN = re.compile(r"[,;\s]+(?![^[]*\])")
 def selected(name: str, streams: t.Sequence[str], exclude: t.Sequence[str] = ()) -> bool:
     """Whether a name is or matches one of `streams`, and none of `exclude`. For what people typed, use `Selector`."""
     # A runbook passes the name of each stream of its plan, and fnmatch is slow for thousands of patterns.
-    chosen = name in streams or any(_matches(name, one) for one in streams)
-    return chosen and not any(_matches(name, one) for one in exclude)
+    chosen = "*" in streams or name in streams or any(_matches(name, one) for one in streams)
+    return chosen and not (exclude and any(_matches(name, one) for one in exclude))
 
 
 def _matches(name: str, pattern: str) -> bool:
