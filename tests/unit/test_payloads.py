@@ -56,3 +56,12 @@ def test_what_reads_snapshots_is_not_loaded_at_the_start(module):
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
     assert "_repository.manifest" in loaded
     assert "_snapshot.codec.s2" not in loaded
+
+
+@pytest.mark.parametrize("runbook", ["backup", "restore"])
+def test_the_controller_loads_neither_the_client_nor_the_repository(runbook):
+    """Ansible compiles these imports again in every run."""
+    plugins = "ansible_collections.natsops.jetstream.plugins"
+    code = f"import sys, {plugins}.action.runbook_plan, {plugins}.plugin_utils.runbooks.{runbook}; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", code], cwd=collections_path(), text=True)
+    assert [name for name in ("_nats.library", "_repository.manifest") if name in loaded] == []

@@ -37,9 +37,9 @@ from .._cluster.picture.inventory import Inventory, lists_its_streams
 from .._cluster.picture.model import Picture, Server, Stream
 from .._cluster.sources_at_risk import warn_of_sources
 from .._cluster.watch import Watch
-from .._nats.answers import peer_id
 from .._nats.api import JetStream
 from .._nats.errors import NatsError, OptionsError, PermissionDeniedError
+from .._nats.replicas import peer_id
 from .._nats.subjects import may_publish
 from .argspec import ArgumentSpec
 from .module import Context, Outcome

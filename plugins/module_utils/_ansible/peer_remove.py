@@ -23,8 +23,8 @@ from .._cluster.errors import ClusterError, NotWholeError, RefusedError
 from .._cluster.picture.inventory import Inventory
 from .._cluster.picture.model import Picture, Server, Stream
 from .._cluster.watch import Watch
-from .._nats.answers import peer_id
 from .._nats.errors import ApiError, NatsError, OptionsError, RequestTimeoutError
+from .._nats.replicas import peer_id
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 from .shared.cluster import (

@@ -32,8 +32,6 @@ ASYNC = "NATSOPS_ASYNC"
 # Read and write RFC 3339. A datetime has only microseconds, so times of messages are nanoseconds since 1970.
 
 
-# The times of a stream come again in each answer about it, and in its files.
-@functools.lru_cache(2048)
 def _parse(text: str, *, strict: bool) -> tuple[datetime.datetime, str]:
     """The whole seconds, and the digits of the fraction."""
     match = _FORM.fullmatch(text)
@@ -51,6 +49,8 @@ def parse_ns(text: str) -> int:
     return 0 if text.startswith(ZERO[:-1]) else int(moment.timestamp()) * SECOND + int(fraction.ljust(9, "0"))
 
 
+# The times of a stream come again in each answer about it, and in its files.
+@functools.lru_cache(2048)
 def parse_datetime(text: str) -> datetime.datetime:
     """Read a time, also as people type it: with a space for the T, or without seconds. Raises ValueError."""
     moment, fraction = _parse(text, strict=False)
@@ -63,6 +63,11 @@ def format_time(time_ns: int, digits: int | None = None) -> str:
     whole = datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc).isoformat()[:19]
     fraction = f"{rest:09d}".rstrip("0") if digits is None else f"{rest:09d}"[:digits]
     return f"{whole}.{fraction}Z" if fraction else f"{whole}Z"
+
+
+def time_text(at: int) -> str:
+    """A time in results. It is not rounded, because it could then lie outside of its range."""
+    return format_time(at, 9 if at % 1000 else 6)
 
 
 def format_ns(time_ns: int) -> str:

@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from .._base.text import count
-from .._nats.answers import peer_id
+from .._nats.replicas import peer_id
 from .changes.plan import some_of
 from .errors import UnknownServerError
 from .picture.holdings import moment

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
-import functools
-import hashlib
 import time
 import typing as t
 
@@ -18,9 +16,9 @@ from .._base.shapes import check, mapping, parse_json
 from .connection import Connection
 from .errors import ProtocolError
 from .model import Json
+from .replicas import peer_id
 from .shapes import CLUSTER, MOST_ANSWER
 
-_DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 # Seconds after the last answer. Servers that have not answered by then count as silent.
 QUIET = 1.0
 # An answer that takes more seconds says nothing about the link: the server was frozen.
@@ -43,13 +41,6 @@ _CONSUMER = s.record(
 )
 #: A server with this tag is never chosen.
 EXCLUDE = "!jetstream"
-
-
-@functools.lru_cache(maxsize=1024)
-def peer_id(server_name: str) -> str:
-    """Return the id of a server in raft groups. It depends on the name only, so it survives a wiped disk."""
-    digest = hashlib.sha256(server_name.encode()).digest()
-    return "".join(_DIGITS[byte % 62] for byte in digest[:8])
 
 
 def meta_group(raftz: Json) -> Json:

@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import functools
+import hashlib
 import typing as t
 
 from .._base.text import count, listing
@@ -15,6 +17,14 @@ from .release_lines import ServerText
 #: Seconds. A new replica can ask for the data before its leader listens, and asks again after 5 s. Until then it is
 #: empty, and the leader calls it current.
 SECOND_REQUEST = 5.5
+_DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+
+
+@functools.lru_cache(maxsize=1024)
+def peer_id(server_name: str) -> str:
+    """Return the id of a server in raft groups. It depends on the name only, so it survives a wiped disk."""
+    digest = hashlib.sha256(server_name.encode()).digest()
+    return "".join(_DIGITS[byte % 62] for byte in digest[:8])
 
 
 class PeerView(t.NamedTuple):

@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from .._base.notes import Note
-from .._base.times import format_time
+from .._base.times import time_text
 from .._nats.model import Json
 from .._snapshot.states import time_ns
 from .local.set_file import Member
@@ -36,11 +36,6 @@ class Span(t.NamedTuple):
     def dump(self) -> Json:
         """The range as results have it."""
         return {"from": time_text(self.first), "to": time_text(self.last)}
-
-
-def time_text(at: int) -> str:
-    """A time in results. It is not rounded, because it could then lie outside of its range."""
-    return format_time(at, 9 if at % 1000 else 6)
 
 
 def span_of(manifest: Manifest, member: Member | None = None) -> Span:

@@ -11,13 +11,14 @@ import dataclasses
 import os
 import typing as t
 
+from .._base.times import time_text
 from .._nats.model import Json
 from .._repository.checks.backup import Backup
 from .._repository.errors import InvalidBackupError
 from .._repository.local.set_file import load
 from .._repository.local.sets import in_ns
 from .._repository.results import RestoreResult
-from .._repository.window import Behind, span_of, time_text
+from .._repository.window import Behind, span_of
 
 if t.TYPE_CHECKING:
     from .._snapshot.increments.chain import ChainSnapshot

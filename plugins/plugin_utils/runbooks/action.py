@@ -26,7 +26,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOOKING, VERSION
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.result_warnings import keep_in_results
 
-from . import directories
+from . import directories, shortcuts
 from .command_line import HIDDEN, without_logins
 from .report import Json, plain, texts
 from .shared import variables
@@ -127,6 +127,10 @@ class RunbookAction(CheckedAction):
                 Display().v(describe_call(name, given, check_mode=bool(task.check_mode)))
 
             def call() -> Json:
+                if module in shortcuts.MODULES and self.is_like_its_modules(task_vars):
+                    usual = shortcuts.usual_result(module, task.args, check_mode=bool(task.check_mode))
+                    if usual:
+                        return usual
                 if name in LOOKING and self.is_like_its_modules(task_vars):
                     return self.execute(name, task.args, task_vars)
                 return with_evidence(name, dict(self.other(name, task).run(task_vars=task_vars)))

@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
     listing,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 
 from .report import Draft, Json, ResultEntry, Step, Warnings
 from .shared import cluster, comparison, drafts, expiry, fence, loss, pods, records, saved_state

@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum 
     Replica,
     majority,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 from hypothesis import strategies as st
 
 NAMES = ("n1", "n2", "n3", "n4", "n5")

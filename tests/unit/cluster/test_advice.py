@@ -28,7 +28,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture, Stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.placement import why_not
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.release_lines import NO_NEW_NAMES
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 from hypothesis import given
 from hypothesis import strategies as st
 

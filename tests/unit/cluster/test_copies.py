@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.build import _distinct_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Consumer, Copy
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import traits_of
 
 from unit.mentions import Mentions

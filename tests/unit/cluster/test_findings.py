@@ -29,7 +29,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.placeme
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import Group, Replica
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.release_lines import stalled_by_leader
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.simulation import simulate
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 from hypothesis import given
 
 from unit.cluster import pictures as make

@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.hosts import hosts_of, usable
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import Sample, peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import Sample
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.inventory import groups, host_name, is_plain, variables
 
 

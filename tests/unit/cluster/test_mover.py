@@ -13,7 +13,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.mover import Mover
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import NotWholeError
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy, Picture
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 
 from unit.cluster import pictures as make
 from unit.mentions import Mentions

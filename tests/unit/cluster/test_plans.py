@@ -54,7 +54,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.result import picture_values
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import Meta, MetaView
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 
 from unit.cluster import pictures as make
 from unit.mentions import Mentions

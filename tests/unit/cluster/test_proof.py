@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes
     remember,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy, Picture, Stream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 
 from unit.cluster import pictures as make
 from unit.mentions import Mentions

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import majority
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.simulation import select, simulate
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -25,7 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.result import picture_values
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.simulation import simulate
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 
 from unit.cluster import pictures as make
 from unit.mentions import Mentions

@@ -14,8 +14,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
     LastPicture,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import take_inventory
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.offline import is_generated
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.recover.definitions import last_known
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.loss import after_backup
 

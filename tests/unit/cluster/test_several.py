@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes
     sources_at_risk,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import Inventory
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 from hypothesis import assume, given
 from hypothesis import strategies as st
 

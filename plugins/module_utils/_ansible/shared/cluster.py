@@ -17,9 +17,9 @@ from ..._cluster.changes.wait import watch_until
 from ..._cluster.errors import NotClusteredError
 from ..._cluster.picture.model import Picture
 from ..._cluster.watch import Watch, open_watch
-from ..._nats.answers import peer_id
 from ..._nats.connect import connect_once
 from ..._nats.errors import NatsError
+from ..._nats.replicas import peer_id
 from ..argspec import PROGRESS, ArgumentSpec
 from ..module import Context
 from .sentences import cut

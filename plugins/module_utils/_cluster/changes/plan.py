@@ -11,7 +11,7 @@ import typing as t
 
 from ..._base import text
 from ..._base.notes import Note
-from ..._nats.answers import peer_id
+from ..._nats.replicas import peer_id
 from ..errors import RefusedError
 from ..picture.holdings import Held
 from ..picture.inventory import Inventory

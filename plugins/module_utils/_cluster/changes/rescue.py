@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.notes import Note
-from ..._nats.answers import peer_id
+from ..._nats.replicas import peer_id
 from ..picture.holdings import LastPicture
 from ..picture.inventory import KnownBackup, newest, states
 from ..picture.model import Picture, Server

@@ -11,8 +11,8 @@ import re
 import typing as t
 
 from ..._base.times import SECOND, parse_ns
-from ..._nats.answers import Sample, meta_group, peer_id
-from ..._nats.replicas import GroupView, known_name
+from ..._nats.answers import Sample, meta_group
+from ..._nats.replicas import GroupView, known_name, peer_id
 from ..._snapshot.states import time_ns
 from ..errors import UnknownDomainError
 from ..quorum import Group, Meta, MetaView, Replica, majority

@@ -17,10 +17,11 @@ import os
 import typing as t
 
 from ..._base.locks import hold
+from ..._base.times import time_text
 from ..._snapshot.states import time_ns
 from ..errors import InvalidBackupError, PathError
 from ..manifest import Manifest, load_manifest
-from ..window import CHAIN_ENDED, FAILED, HISTORY_MISSING, Behind, span_of, time_text
+from ..window import CHAIN_ENDED, FAILED, HISTORY_MISSING, Behind, span_of
 from . import damage
 from .set_file import Member
 from .sets import BackupSet, choose, in_ns

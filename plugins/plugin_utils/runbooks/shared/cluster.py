@@ -13,8 +13,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Note
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 
 from ..report import sentence_of
 from .facts import ClusterFacts

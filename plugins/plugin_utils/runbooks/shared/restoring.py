@@ -15,10 +15,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, account_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND, up_to_microsecond
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND, time_text, up_to_microsecond
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.expiry import expiry_effect, expiry_summary
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.window import Behind, time_text
 
 from ..report import (
     Draft,
@@ -312,8 +311,13 @@ def _call(source: Source, own: RestoreVariables, options: Json, info: Backups) -
     last = backup.get("current_at") or backup.get("started_at")
     if own["before"] and last and "until" not in options:
         requested, reached = values.moment(own["before"], "before"), values.moment(last, "current_at")
+        # Ansible would compile much of the repository package in every run of every runbook.
+        from ansible_collections.natsops.jetstream.plugins.module_utils._repository import window  # noqa: PLC0415
+
         call["recovery_point"] = time_text(min(requested, reached))
-        call["warnings"] = [Behind(last).warning(source["stream_name"]).to_result()] if reached < requested else []
+        call["warnings"] = (
+            [window.Behind(last).warning(source["stream_name"]).to_result()] if reached < requested else []
+        )
     return call
 
 
