@@ -51,7 +51,10 @@ options:
       - V(incremental) transfers only new messages, records deletions, and appends both to the existing backup
         chain. If the module cannot confirm that the stream continues that chain, it warns and takes a full backup.
         RV(ignore:full_reason) in the stream's result explains why.
-      - V(auto) takes an incremental backup only when it is cheaper than a full backup.
+      - V(auto) takes an incremental backup only when it is cheaper than a full backup. That ends when half of the
+        messages are new. For small messages in a directory, it ends at about a fifth, but not below 50,000.
+      - For streams with many interior deletes, incremental backups keep an index in C(~/.cache/natsops) or
+        E(NATSOPS_CACHE_PATH). Without it, each run scans the stream, and uploads up to two bytes per gap to an object store.
       - The C(nats) CLI cannot restore incremental backups. To use it, first consolidate them into a full backup
         with M(natsops.jetstream.jetstream_backup_merge).
     type: str

@@ -200,6 +200,10 @@ streams:
     behind: {description: Seconds since the backup was last up to date. V(null) if it never was., type: float}
     behind_messages: {description: Number of messages known to be missing from the backup., type: int}
     reason: {description: Why the stream could not be backed up., type: str}
+    fallbacks:
+      description: Number of consecutive full backups that were taken because an incremental backup was impossible.
+      type: int
+      version_added: 1.3.0
     full_reason: {description: Why the module last took a full backup instead of an incremental one., type: str}
 warning_kinds:
   description: Stable codes of the warnings that this run raised. See C(docs/errors.md).

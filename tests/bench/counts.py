@@ -12,6 +12,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from bench import aged
 from bench.counting import READS_AND_WRITES
 from bench.link import Link
 from bench.scale import add_history, fill
@@ -51,6 +52,7 @@ def counted() -> Counts:
         count("restore", "account_restore", **server.connection("other"), path=path, set="latest")
         count("report", "backup_report", path=path, dest=f"{root}/page.html")
         count("prune", "backup_prune", path=path, keep_last=SETS + 1)
+        aged.counts(server, f"{root}/aged", count)
     return found
 
 

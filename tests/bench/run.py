@@ -29,8 +29,8 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
+from bench import aged, continuous, copies, playbook, undo
 from bench import cluster as large
-from bench import continuous, copies, playbook, undo
 from bench.accounts import account_restore, small_rows
 from bench.measuring import ENGINE, HIDING, MIB, Bench, Figure, Row, Side, heading, line, measure, rounds
 from bench.streams import SMALL_STREAMS, fill, fill_small
@@ -209,6 +209,7 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
         if only & continuous.ROWS:
             with Server(Options()) as server:
                 yield from continuous.rows(Bench(server, directory), server, count, only, size)
+        yield from aged.event_rows(directory, count) if "events_increment" in only else ()
         if "look" in only:
             with Cluster(Options(), size=large.SERVERS) as cluster:
                 yield from look_rows(Bench(cluster, directory), count)
@@ -231,6 +232,7 @@ def main() -> None:
         "account",
     ]
     every += ["again", "single", "cluster", "look", "places", "follow", "playbook", "undo", *sorted(continuous.ROWS)]
+    every += ["events_increment", "aged"]
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")
@@ -251,6 +253,7 @@ def main() -> None:
     tables = {
         "places": copies.traffic(options.rounds),
         "follow": continuous.follow(options.seconds, options.cases.split(",")),
+        "aged": aged.table(options.seconds),
         "playbook": playbook.table(options.rounds),
     }
     for name, table in tables.items():

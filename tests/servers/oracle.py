@@ -514,7 +514,7 @@ class Cli:
         kept = {key: value for key, value in os.environ.items() if not key.startswith(("NATS_", "XDG_"))}
         done = subprocess.run(
             command,
-            env={**kept, "HOME": self._home.name},
+            env={**kept, "HOME": self._home.name, "XDG_CONFIG_HOME": f"{self._home.name}/.config"},
             input=text or "",
             capture_output=True,
             text=True,

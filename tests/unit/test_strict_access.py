@@ -60,6 +60,7 @@ ALLOWED = {
         "_repository/checks/records.py:write_note",
         "_repository/remote/last_copy.py:_change",
     ),
+    "It is a cache. After a miss, the server is asked.": ("_backup/tail/cache.py:",),
     "It cleans up after this run.": (
         "_backup/continuous/follow.py:_close",
         "_repository/local/directory.py:__exit__",

@@ -34,17 +34,20 @@ from .._repository.manifest import MOST_DELETED, ConsumerRecord, FileDigest, Man
 from .._repository.results import StreamResult
 from .._repository.writer import ChainEnd, Increment, PreviousBackups
 from .._snapshot.errors import FormatError
-from .._snapshot.increments.reader import Moment
+from .._snapshot.increments.reader import MOST_GONE, Moment
 from .._snapshot.increments.writer import TailWriter
+from .._snapshot.ranges import Ranges
 from .._snapshot.reader import open_snapshot
 from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
 from .options import Transfer
 from .preflight import Source, read_sources, server_of, stored_config
 from .receive import Receiver, fitted
-from .tail.model import AT_ANY_COST, Before, ContinuityError, DeniedError, Head, Limits, TailError
+from .tail.cache import DeletionCache, Entry, name_of
+from .tail.model import AT_ANY_COST, Before, ContinuityError, CostError, DeniedError, Head, Limits, TailError
 from .tail.pool import ReaderPool
 from .tail.read import read_tail
+from .tail.tracker import is_aged
 
 # Nanoseconds that the clocks of a stream's successive leaders may differ.
 _CLOCK = 600_000_000_000
@@ -56,6 +59,8 @@ _SMALL = 8 << 20
 _COPY = 1 << 20
 # So few bytes are read without a thread, and written from memory. A change of the thread would cost more.
 _SHORT = 16 * 1024
+# So few deleted ranges are stored in full, as every release can read them. They take a few hundred bytes.
+_FEW_RANGES = 256
 
 
 async def take_increment(
@@ -68,6 +73,7 @@ async def take_increment(
     limits: Limits | None = None,
     previous: PreviousBackups = DIRECTORIES,
     pool: ReaderPool | None = None,
+    cache: DeletionCache | None = None,
 ) -> StreamResult | str:
     """Write an increment behind the backup `before` into the directory `stage`, which is empty or does not exist.
 
@@ -79,12 +85,16 @@ async def take_increment(
     chain_end = functools.partial(previous.chain_end, before)
     try:
         last = chain_end() if _ends_short(manifest) else await worker.call(chain_end)
+        cached = await cache.take(manifest) if cache and manifest.state.num_deleted > _FEW_RANGES else Entry()
+        deleted = cached.gone if last.deleted is None else last.deleted
+        if deleted is None and manifest.chain:
+            deleted = await in_thread(lambda _stop: previous.replayed_deletions(before))
     except (FormatError, OSError) as exc:
         return broken(f"the last incremental backup is unreadable: {exc}", cause="increment_damaged")
     writer = IncrementWriter(before, stage, previous)
     done = False
     try:
-        known = Before(manifest.created, manifest.state, last.deleted)
+        known = Before(manifest.created, manifest.state, deleted)
         sources = await read_sources(js, source.info)
         head = await read_tail(
             js,
@@ -94,7 +104,10 @@ async def take_increment(
             consumers=source.consumers is not None and not source.held,
             limits=limits or Limits(),
             pool=pool,
+            index=cached.index if cache else None,
         )
+        _require_storable(head)
+        delta = None if deleted is None else head.gone.without(deleted)
         consumers, state = head.consumers.items if head.consumers else (), head.info.state
         if source.held:
             consumers = source.consumers or ()
@@ -126,15 +139,20 @@ async def take_increment(
             max_payload=_payload(js, manifest),
             sources=sources,
         )
-        finish = functools.partial(writer.finish, moment, about)
+        finish = functools.partial(writer.finish, moment, about, delta)
         written, size = finish() if writer.is_small else await worker.call(finish)
         done = True
+        if cache and (head.gone.runs > _FEW_RANGES or is_aged(head.info, Limits())):
+            entry = Entry(name_of(written), head.gone, cached.index, name_of(manifest), delta, cached.file)
+            await cache.put(written.stream, entry)
     except ContinuityError as exc:
         return broken(exc.reason, cause="stream_changed")
     except DeniedError as exc:
         return Note("increment_denied", exc.reason, stream=source.info.name)
-    except TailError as exc:
+    except CostError as exc:
         return exc.reason
+    except TailError as exc:
+        return Note("increment_failed", exc.reason, stream=source.info.name)
     except FormatError as exc:
         return broken(f"an earlier incremental backup is damaged: {exc}", cause="increment_damaged")
     finally:
@@ -150,6 +168,17 @@ async def take_increment(
         new_messages=moment.messages,
         listed=head.listed,
     )
+
+
+def _require_storable(head: Head) -> None:
+    """Raise TailError if a restore would reject so many deleted ranges."""
+    runs = head.gone.runs
+    # Each range is two varints. Only a distance of 128 or more takes further bytes, and none takes over 10.
+    if (
+        10 + 2 * runs + min((head.last - head.first) // 128 + 10, 18 * runs) > MOST_GONE
+        and len(head.gone.dump()) > MOST_GONE
+    ):
+        raise TailError(head.info.name, f"the stream has too many gaps ({runs:,}) between its messages.")
 
 
 def _later(head: Head, last: ChainEnd) -> int:
@@ -386,18 +415,23 @@ class IncrementWriter:
             self._disk[0].close()
         remove_file(self._new)
 
-    def finish(self, moment: Moment, manifest: Manifest) -> tuple[Manifest, int]:
+    def finish(self, moment: Moment, manifest: Manifest, delta: Ranges | None = None) -> tuple[Manifest, int]:
         """End the increment, and write the manifest. `manifest` describes the stream at `moment`.
+
+        `delta`: the sequences deleted since the backup `before`, if they are known.
 
         Returns the finished manifest, and the size of the increment in bytes. Raises FormatError if an earlier
         increment is damaged, and OSError.
         """
+        chain, stored = self._manifest.chain or _new_chain(self._manifest), moment
+        # A chain begins with all deletions, because its snapshot may have been taken while the stream changed.
+        if delta is not None and chain["moments"] and moment.gone.runs > max(delta.runs, _FEW_RANGES):
+            chain, stored = {**chain, "deltas": True}, dataclasses.replace(moment, gone=delta, delta=True)
         memory = io.BytesIO()
         file, writer = self._disk or self._begin(memory)
-        position, size = writer.finish(moment), file.tell()
+        position, size = writer.finish(stored), file.tell()
         increment = Increment(size, memory.getvalue(), self._new if self._disk else "")
         file.close()
-        chain = self._manifest.chain or _new_chain(self._manifest)
 
         def describe(files: tuple[FileDigest, ...]) -> Manifest:
             last_at = position + files[-1].size - size

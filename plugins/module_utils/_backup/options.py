@@ -16,6 +16,7 @@ from .._nats.flow import MOST, USUAL
 from .._nats.model import ConsumerInfo, Json
 
 if t.TYPE_CHECKING:
+    from .tail.cache import DeletionCache
     from .tail.pool import ReaderPool
 
 _SMALLEST_CHUNK, LARGEST_CHUNK = 1024, 1 << 20
@@ -69,6 +70,8 @@ class BackupOptions:
     positions: tuple[ConsumerInfo, ...] | None = None
     #: The open readers of a continuous backup.
     pool: ReaderPool | None = None
+    #: Its cache of deleted sequences.
+    deletions: DeletionCache | None = None
 
 
 def check_sizes(js: JetStream, options: BackupOptions) -> None:

@@ -50,6 +50,10 @@ LARGE = 64 << 20
 #: With more increments than this, or with increments larger than this share of the stream, a full backup is better.
 MOST_MOMENTS = 10_000
 MOST_SHARE = 0.5
+# A message takes as long as so many bytes of payload: in a snapshot, and in an incremental backup.
+_SNAPSHOT_OVERHEAD, _READ_OVERHEAD = 1300, 3500
+# So many messages are read within a second, which is not worth the space of a full backup.
+_QUICK = 50_000
 # Each run adds a file to a chain in an object store, also those that stop before they can renew it.
 _SPARE_FILES = 4
 
@@ -296,9 +300,22 @@ def why_full(
     info = source.info
     if info.bytes < previous.small_stream:
         return "the stream is small"
-    if _new(source, manifest) > MOST_SHARE * info.state.messages:
+    # Most new sequences of a bucket or a queue may be deleted again. The reader counts exactly.
+    old = min(manifest.state.messages, max(manifest.state.last_seq - max(info.state.first_seq, 1) + 1, 0))
+    if (new := info.state.messages - old) > MOST_SHARE * info.state.messages:
         return "more than half of its messages are new"
-    return ""
+    return f"a snapshot is cheaper than reading {new:,} new messages" if new > most_new(info, options, previous) else ""
+
+
+def most_new(info: StreamInfo, options: BackupOptions, previous: PreviousBackups) -> float:
+    """The number of new messages above which a full backup is taken because it is cheaper."""
+    if options.mode != "auto" or options.seamless:
+        return float("inf")
+    messages = info.state.messages
+    size = info.bytes / max(messages, 1)
+    as_fast = messages * MOST_SHARE * (size + _SNAPSHOT_OVERHEAD) / (size + _READ_OVERHEAD)
+    # In an object store, the upload costs more than the reading.
+    return min(MOST_SHARE * messages, max(as_fast, _QUICK) if previous.can_merge else messages)
 
 
 def ends_chain(manifest: Manifest, options: BackupOptions, previous: PreviousBackups) -> bool:

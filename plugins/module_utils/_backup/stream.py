@@ -39,7 +39,7 @@ from .._repository.manifest import Manifest
 from .._repository.results import StreamResult
 from .._repository.writer import PreviousBackups
 from .options import BackupOptions, check_sizes
-from .plan import Cause, Full, Incremental, Reason, Target, Unchanged, expected_size, is_too_long, plan_backup
+from .plan import Cause, Full, Incremental, Reason, Target, Unchanged, expected_size, is_too_long, most_new, plan_backup
 from .preflight import (
     Source,
     check_memory,
@@ -149,7 +149,10 @@ async def _increment(
     # A run without increments would spend a tenth of its start on these.
     from .._repository.local.merge import Wanted, merge, merge_in_place  # noqa: PLC0415
     from .increment import take_increment  # noqa: PLC0415
+    from .tail.cache import DeletionCache  # noqa: PLC0415
+    from .tail.model import Limits  # noqa: PLC0415
 
+    cache, limits = options.deletions or DeletionCache(), Limits(new=most_new(plan.source.info, options, previous))
     source = dataclasses.replace(plan.source, unchanged_until=options.unchanged_until)
 
     def is_due(manifest: Manifest | None, more: int) -> bool:
@@ -160,12 +163,12 @@ async def _increment(
         stage = await _cleared(source, staging, writer)
         if not (options.seamless and is_due(plan.base.manifest, 1)):
             return await take_increment(
-                js, source, plan.base, stage, writer, options.config, previous=previous, pool=options.pool
+                js, source, plan.base, stage, writer, options.config, limits, previous, options.pool, cache
             )
         # Merging afterwards would drop the history between the last two recovery points.
         make_directories(merged := os.path.join(stage, "merged"))
         await in_thread(lambda stop: merge(Wanted(plan.base.path), merged, stop))
-        result = await take_increment(js, source, inspect(merged, "none"), stage, writer, options.config)
+        result = await take_increment(js, source, inspect(merged, "none"), stage, writer, options.config, cache=cache)
         await writer.call(lambda: remove_path(merged))
         return result
 

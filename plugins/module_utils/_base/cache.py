@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The directory for compiled code and large results. Whoever can write there can run code as this user."""
+"""The directory for compiled code, large results and indexes. Whoever can write there can run code as this user."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ def _checksum(path: str) -> bytes:
 def keep_result(content: bytes) -> str:
     """Write a new file into the cache, and return its path. Removes old ones. Raises OSError."""
     directory = _required_directory()
-    _clear_results(directory, _RESULTS_SIZE - len(content))
+    evict(directory, _RESULT, _RESULTS_SIZE - len(content), _RESULTS_AGE)
     path = os.path.join(directory, f"result-{secrets.token_hex(8)}.json")
     try:
         write_new(path, content)
@@ -114,15 +114,15 @@ def keep_result(content: bytes) -> str:
     return path
 
 
-def _clear_results(directory: str, room: int) -> None:
-    """Keep the newest results that fit into `room` bytes. Another run may remove them at the same time."""
+def evict(directory: str, names: re.Pattern[str], room: int, age: float) -> None:
+    """Keep the newest files of one kind that fit into `room` bytes. Another run may remove them at the same time."""
     found = {}
     for name in os.listdir(directory):
-        if _RESULT.fullmatch(name):
+        if names.fullmatch(name):
             with contextlib.suppress(OSError):
                 found[name] = os.lstat(os.path.join(directory, name))
     for name, about in sorted(found.items(), key=lambda one: -one[1].st_mtime):
         room -= about.st_size
-        if room < 0 or time.time() - about.st_mtime > _RESULTS_AGE:
+        if room < 0 or time.time() - about.st_mtime > age:
             with contextlib.suppress(OSError):
                 os.unlink(os.path.join(directory, name))

@@ -27,6 +27,7 @@ Kind = t.Literal[
     "deleted_messages_back",
     "duplicates_possible",
     "increment_denied",
+    "increment_failed",
     "jobs_at_risk",
     "key_changed",
     "key_unmatched",
@@ -63,6 +64,8 @@ Kind = t.Literal[
     "unknown_directory",
 ]
 KINDS: tuple[str, ...] = t.get_args(Kind)
+#: A stream got a full backup because an incremental one was impossible.
+FALLBACKS = ("continuity_broken", "increment_denied", "increment_failed")
 #: The codes that never count as errors, not even with `critical_warnings: all`.
 Notice = t.Literal[
     "check_not_saved",

@@ -427,14 +427,19 @@ class Connection:
         subscription.client.raw[subscription.number] = take
         return subscription
 
-    async def subscribe_direct(self, subject: str, receive: Receive) -> Subscription:
-        """As `subscribe_raw`, for large messages. Where the connection allows it, their bytes are not copied."""
+    async def subscribe_direct(self, subject: str, receive: Receive, largest: int = 0) -> Subscription:
+        """As `subscribe_raw`, for large messages. Where the connection allows it, their bytes are not copied.
+
+        `largest`: their size in bytes, if they can be larger than the chunks of a snapshot.
+        """
         subscription = await self.subscribe_raw(subject, receive)
         await asyncio.sleep(0)  # the library takes what has arrived
         if TESTED and (self._direct is None or not self._direct.active):
             self._direct = take_over(self._client)
         if self._direct is not None and subscription.client is self._client:
             self._direct.receivers[subscription.number] = receive
+            if largest:
+                self._direct.largest[subscription.number] = largest
         return subscription
 
     async def unsubscribe(self, subscription: Subscription) -> None:

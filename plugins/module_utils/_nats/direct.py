@@ -33,6 +33,8 @@ class DirectReader(asyncio.BufferedProtocol):
 
     def __init__(self, transport: asyncio.BaseTransport) -> None:
         self.receivers: dict[int, Receive] = {}
+        #: The subscriptions that expect larger messages than chunks, with their limits.
+        self.largest: dict[int, int] = {}
         self.active = True
         self._transport = transport
         self._library = t.cast("asyncio.Protocol", transport.get_protocol())
@@ -78,7 +80,7 @@ class DirectReader(asyncio.BufferedProtocol):
                 at = end
             elif found is not None and int(found[2]) not in self.receivers:
                 at, self._passing = end, int(found[5]) + len(_END)
-            elif found is not None and int(found[5]) <= _LARGEST:
+            elif found is not None and int(found[5]) <= self.largest.get(int(found[2]), _LARGEST):
                 self._library.data_received(data[begin:at])
                 begin = at = end + self._begin(found, data)
             else:

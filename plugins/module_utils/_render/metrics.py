@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import typing as t
 
+from .._base.notes import FALLBACKS
 from .._base.times import SECOND, parse_ns
 from .overview import length, seconds, taken
 
@@ -44,11 +45,13 @@ METRICS = {
     "archive_recovery_point_timestamp_seconds": "Recovery point of the stream. Only exported while a continuous backup"
     " of the account runs.",
     "archive_missing_messages": "Number of messages known to be missing from the stream's continuous backup.",
+    "archive_fallbacks": "Number of consecutive full backups of the stream in place of failed incremental backups.",
     "site_mirror_proven": "1 if the last status check verified the stream's mirror on the other site, otherwise 0.",
     "site_recovery_point_timestamp_seconds": "Recovery point of the mirror. A site failure would lose later messages.",
     "site_missing_messages": "Number of messages missing from the stream's mirror.",
     "runbook_last_run_timestamp_seconds": "End time of the runbook's last run.",
     "runbook_last_run_duration_seconds": "Duration of the runbook's last run.",
+    "runbook_last_run_fallbacks": "Number of streams that got a full backup in place of a failed incremental backup.",
     "runbook_last_run_success": "1 if the runbook's last run succeeded, otherwise 0.",
     "runbook_last_success_timestamp_seconds": "End time of the runbook's last successful run.",
 }
@@ -146,6 +149,7 @@ def of_archive(place: str, account: str, streams: t.Sequence[Json], now: float) 
         own = {**labels, "stream": one["stream"]}
         yield Sample("archive_recovery_point_timestamp_seconds", own, now - one["behind"])
         yield Sample("archive_missing_messages", own, float(one["behind_messages"]))
+        yield Sample("archive_fallbacks", own, float(one["fallbacks"]))
     point = now - max((one["behind"] for one in held), default=0.0)
     yield Sample("backup_recovery_point_timestamp_seconds", labels, point)
     if len(held) == len(streams):
@@ -172,7 +176,11 @@ def of_sites(report: Json) -> t.Iterator[Sample]:
 def of_run(report: Json, place: str) -> t.Iterator[Sample]:
     """The figures of a run, from its report."""
     success = report["outcome"] not in ("refused", "failed")
-    return of_part(report, {"part": report["verb"], "seconds": report["duration"], "success": success}, place)
+    yield from of_part(report, {"part": report["verb"], "seconds": report["duration"], "success": success}, place)
+    if report["verb"] in ("backup", "archive"):
+        warnings = report.get("warning_details") or ()
+        streams = {(one["account"], one["stream"]) for one in warnings if one["code"] in FALLBACKS}
+        yield Sample("runbook_last_run_fallbacks", {"place": place, "runbook": report["verb"]}, float(len(streams)))
 
 
 def of_part(report: Json, part: Json, place: str) -> t.Iterator[Sample]:

@@ -26,9 +26,11 @@ from .errors import InvalidBackupError, NewerBackupError
 from .local.directory import BACKUP_JSON, BASE_JSON, MANIFEST, TAILS
 
 FORMAT = 1
+#: The version of a chain with deltas. Releases before 1.3.0 would take those for damage.
+_WITH_DELTAS = 2
 #: A manifest lists at most so many ranges of deleted sequences.
 MOST_DELETED = 1_000
-_NUMBERED = record({"manifest": one_of(FORMAT)})
+_NUMBERED = record({"manifest": one_of(FORMAT, _WITH_DELTAS)})
 # Where a manifest that was loaded or dumped keeps the SHA-256 of its file.
 _READ_FROM = "_read_from"
 _BLOCK = 256 * 1024
@@ -147,7 +149,8 @@ class Manifest:
     `chain` is `None` for a full backup. With increments, it has `after`, the last sequence of the full backup;
     `since`, when that was taken; `moments`, the number of increments; `last_at`, where the last moment begins in the
     last file. It has `consumers` if the full backup had some that are not in its archive. `time_ns`, the time of the
-    last moment, lets a run without the message data continue the chain; earlier releases did not write it.
+    last moment, lets a run without the message data continue the chain; earlier releases did not write it. `deltas`:
+    some moments list only the deletions since the previous one.
 
     `merged` identifies what a full backup was merged from; empty if it was not.
 
@@ -202,7 +205,7 @@ class Manifest:
 
     def _body(self) -> Json:
         """The content without the digest."""
-        body = with_both_names({"manifest": FORMAT, **vars(self)})
+        body = with_both_names({"manifest": _format(self.chain), **vars(self)})
         body.pop("digest", None)
         body.pop(_READ_FROM, None)
         body["files"] = [entry.dump() for entry in self.files]
@@ -235,7 +238,7 @@ class Manifest:
         """Read what `dump` wrote. Raises InvalidBackupError if it is damaged or was changed."""
         try:
             body = formats.document(content)
-            if newer := too_new(body, path, "manifest"):
+            if newer := too_new(body, path, "manifest", _format(body.get("chain"))):
                 raise NewerBackupError(newer)
             check(body, _NUMBERED)
             digest = body.pop("digest", None)
@@ -261,6 +264,10 @@ class Manifest:
             raise InvalidBackupError(
                 f"{path} is not a valid manifest: {exc}. Use another backup.", error="manifest_invalid"
             ) from None
+
+
+def _format(chain: object) -> int:
+    return _WITH_DELTAS if isinstance(chain, dict) and chain.get("deltas") else FORMAT
 
 
 def tails_of(manifest: Manifest) -> list[str]:

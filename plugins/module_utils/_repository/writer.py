@@ -83,6 +83,10 @@ class PreviousBackups(abc.ABC):
         deleted = None if manifest.deleted is None else Ranges((first, last) for first, last in manifest.deleted)
         return ChainEnd((manifest.chain or {}).get("time_ns", 0), deleted)
 
+    def replayed_deletions(self, backup: Backup) -> Ranges | None:  # noqa: ARG002 - a store's data is not at hand
+        """The deleted sequences where `chain_end` lacks them. Reads the whole chain, and raises the same errors."""
+        return None
+
     def extend(
         self, backup: Backup, increment: Increment, stage: str, describe: t.Callable[[tuple[FileDigest, ...]], Manifest]
     ) -> Manifest:

@@ -11,11 +11,12 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
+from ansible_collections.natsops.jetstream.plugins.module_utils._render import metrics
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import archive, backup
 
 from integration import rounds
 from integration.archive.kit import Following
-from servers import Options, Server, User
+from servers import Options, Server, User, bulk
 
 
 @pytest.fixture(scope="module")
@@ -90,6 +91,38 @@ def test_a_missing_permission_is_a_warning(server: Server, tmp_path: Path, follo
     assert done["warning_kinds"] == ["increment_denied"], done
     for told in ([one["msg"] for one in details(report["warnings"])], report["evidence"]):
         assert [text for text in told if "$js.fc." in text.lower()], told
+
+
+@pytest.mark.slow
+def test_any_other_fallback_is_a_warning_and_a_metric(server: Server, tmp_path: Path) -> None:
+    rounds.create_stream(server, "Q", retention="workqueue")
+    rounds.backup_account(server, tmp_path / "APP", sets=True)
+    bulk.publish(server, ["Q.job"] * 6000)
+    done = Following(server, tmp_path / "APP", duration=0.01).wait()
+    assert done["warning_kinds"] == ["increment_failed"]
+    samples = metrics.of_archive("/", "APP", done["streams"], 0)
+    assert {one.labels["stream"]: one.value for one in samples if one.name == "archive_fallbacks"} == {"Q": 1, "S": 0}
+    bulk.publish(server, ["Q.job"] * 6000)
+    done = rounds.backup_account(server, tmp_path / "APP", sets=True, mode="incremental")
+    warnings = details(backup.conclude({"runs": [{"account": "APP", "backup": done}]})["warnings"])
+    report = {"verb": "backup", "outcome": "done", "duration": 1, "finished_at": "2027-01-01T00:00:00Z"}
+    samples = metrics.of_run({**report, "warning_details": warnings}, "/")
+    assert [one.value for one in samples if one.name == "runbook_last_run_fallbacks"] == [1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("keys", "written", "full"),
+    [(10_000, [1, 2] * 10_000, False), (10_000, range(1, 9000), True), (100_000, range(100_000, 160_000), True)],
+    ids=["heartbeats", "overwritten", "many small messages"],
+)
+def test_auto_counts_the_new_messages_that_exist(server, tmp_path, keys, written, full):
+    rounds.create_stream(server, "B", max_msgs_per_subject=1)
+    bulk.publish(server, (f"B.{key}" for key in range(keys)))
+    rounds.backup_stream(server, tmp_path / "B", "B")
+    bulk.publish(server, (f"B.{key}" for key in written))
+    done = rounds.backup_stream(server, tmp_path / "B", "B", mode="auto")
+    assert ("full_reason" in done, rounds.warnings(done)) == (full, [])
 
 
 @pytest.mark.parametrize(("most", "increments"), [(1, [1, 0, 1]), ("25KiB", [1, 2, 0]), (0, [1, 2, 3])])

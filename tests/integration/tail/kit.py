@@ -64,10 +64,10 @@ def joined(base: list[oracle.Message], tail: list[Message], head: Head) -> list[
 
 
 async def read(
-    js: JetStream, name: str, before: Before, *, consumers: bool = True, limits: Limits | None = None
+    js: JetStream, name: str, before: Before, *, consumers: bool = True, limits: Limits | None = None, **more: Any
 ) -> tuple[Head, list[Message]]:
     """Read the tail of a stream."""
     tail: list[Message] = []
     info = await js.stream_info(name)
-    head = await read_tail(js, info, before, tail.extend, consumers=consumers, limits=limits or Limits())
+    head = await read_tail(js, info, before, tail.extend, consumers=consumers, limits=limits or Limits(), **more)
     return head, tail

@@ -123,5 +123,5 @@ async def test_a_stream_that_was_created_again_or_has_more_than_before(make_serv
             with pytest.raises(TailError, match=reason):
                 await kit.read(js, "S", wrong)
         api(server, "STREAM.MSG.DELETE.S", {"seq": 2})
-        with pytest.raises(TailError, match=r"interior deletes \(1\).* limit of 0"):
-            await kit.read(js, "S", before, limits=Limits(gone=0))
+        with pytest.raises(TailError, match=r"message 4 .*reappeared"):
+            await kit.read(js, "S", dataclasses.replace(before, gone=Ranges(((4, 4),))), limits=Limits(gone=0))

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 from hypothesis import given
@@ -29,6 +31,21 @@ def test_ranges_are_sets(one: set[int], other: set[int], first: int, last: int) 
     assert part == Ranges.of(sorted(members(part)))
     assert ranges.outside(last) == max(number for number in range(last + 1) if number not in one)
     assert Ranges.load(ranges.dump()) == ranges
+
+
+@pytest.mark.parametrize("changes", [1, 300, 20_000])
+def test_many_ranges_are_sets(changes: int) -> None:
+    rng = random.Random(changes)
+    many = {*rng.sample(range(1, 160_000), 80_000), 2**40}
+    few = {first + step for first in rng.sample(range(1, 170_000), changes) for step in range(rng.choice([1, 1, 9]))}
+    ranges = Ranges.of(sorted(many))
+    assert members(ranges) == many
+    assert Ranges.load(ranges.dump()) == ranges
+    for other in (few, many ^ few):
+        others = Ranges.of(sorted(other))
+        assert ranges.joined(others) == Ranges.of(sorted(many | other))
+        assert ranges.without(others) == Ranges.of(sorted(many - other))
+        assert others.without(ranges) == Ranges.of(sorted(other - many))
 
 
 def test_large_ranges_cost_little() -> None:

@@ -26,6 +26,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increm
     count_to_join,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.reader import (
+    Deletions,
     Moment,
     last_moment,
     read_moments,
@@ -117,6 +118,22 @@ def test_batches_are_encoded_like_single_messages(tmp_path: Path, first: int, ti
         writer.messages(messages)
         writer.finish(Stream(last=messages[-1].sequence).moment(0, len(messages)))
     assert list(read_tail(tmp_path / "tail"))[:-1] == messages
+
+
+@pytest.mark.parametrize("pending", [3, 1000])
+def test_deltas_add_up(pending: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(f"{Deletions.__module__}._MOST_PENDING", pending)
+    stream, random_, deletions, gone = Stream(), random.Random(1), Deletions(), Ranges()
+    for number in range(50):
+        stream.publish(20)
+        stream.delete(random_, 1 if number == 20 else 0.1)
+        moment = stream.moment(0, 0)
+        delta, gone = dataclasses.replace(moment, gone=moment.gone.without(gone), delta=True), moment.gone
+        deletions.add(delta if number % 17 else moment)
+        if number % 5 == 0:
+            assert deletions.resolved() == moment
+    with pytest.raises(FormatError, match="message count"):
+        Deletions().add(delta).resolved()
 
 
 STEPS = st.lists(st.tuples(st.integers(0, 8), st.sampled_from([0, 0, 0.3, 1])), min_size=1, max_size=6)

@@ -258,6 +258,9 @@ def test_metrics_of_a_failed_run_keep_the_last_success_and_other_runbooks() -> N
 
 @pytest.mark.parametrize(("behind", "success"), [(5.0, [95.0]), (None, [])])
 def test_an_archive_has_no_success_while_it_lacks_a_stream(behind: float | None, success: list[float]) -> None:
-    streams = [{"stream": name, "behind": one, "behind_messages": 0} for name, one in (("A", 2.0), ("B", behind))]
+    streams = [
+        {"stream": name, "behind": one, "behind_messages": 0, "fallbacks": 0}
+        for name, one in (("A", 2.0), ("B", behind))
+    ]
     samples = metrics.of_archive("/r", "APP", streams, 100.0)
     assert [one.value for one in samples if one.name == "backup_last_success_timestamp_seconds"] == success

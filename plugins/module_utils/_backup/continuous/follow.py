@@ -151,6 +151,7 @@ class Follow:
                     await self._pause(min(begun + self._interval, self._end))
         finally:
             await self._close()
+            self.known.deletions.flush()
         return self.done
 
     async def _one(self) -> None:
@@ -224,6 +225,7 @@ class Follow:
                 "last_seq": track.last_seq or 0,
                 "behind": round(moment - track.current, 3) if track.current else None,
                 "behind_messages": track.behind,
+                "fallbacks": track.fallbacks,
             }
             reasons = {"reason": track.trouble, "full_reason": track.full_reason}
             found.append({**one, **{key: text for key, text in reasons.items() if text}})

@@ -12,7 +12,7 @@ import time
 import typing as t
 import zlib
 
-from ..._base.notes import Note
+from ..._base.notes import FALLBACKS, Note
 from ..._base.threads import Worker, in_thread
 from ..._base.times import now
 from ..._nats.model import ConsumerInfo, Listing, StreamInfo
@@ -101,6 +101,8 @@ class Interval(SetBackup):
             track.seen = None  # it must not pass for idle
         track.manifest, track.last_seq, track.trouble = manifest, manifest.state.last_seq, ""
         track.full_reason = result.full_reason or track.full_reason
+        if result.changed:
+            track.fallbacks = track.fallbacks + 1 if any(one.kind in FALLBACKS for one in result.warnings) else 0
         if result.stream not in self._postponed:
             track.current, track.behind = self.listed, 0
 
@@ -134,7 +136,9 @@ class Interval(SetBackup):
         # A stream that is taken again needs the latest possible moment.
         pool = None if self._order and info.name in self._order.rounds.taken else self._pool
         share, renew = self._chain_share(info.name), info.name in self._renewed
-        return dataclasses.replace(super()._options_for(info), chain_share=share, renew=renew, pool=pool)
+        return dataclasses.replace(
+            super()._options_for(info), chain_share=share, renew=renew, pool=pool, deletions=self._known.deletions
+        )
 
     def _chain_share(self, stream: str) -> float:
         # The set before each merge stays, so chains that can be merged end together.

@@ -20,6 +20,7 @@ from ..._repository.local.stream_directory import directory_of
 from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.writer import PreviousBackups
 from ..order import Count
+from ..tail.cache import CONTINUOUS_MEMORY, DeletionCache
 
 #: Consumers acknowledge messages without changing their stream. They are asked for after so many seconds.
 CONSUMERS_EVERY = 60.0
@@ -37,6 +38,7 @@ class Track:
     - `messages`: that came in since the run began.
     - `behind`: messages that the archive lacks, as far as known. `trouble`: why.
     - `full_reason`: why it last got a full backup in place of an increment.
+    - `fallbacks`: full backups since its last increment that were taken because none could be.
     """
 
     manifest: Manifest | None = None
@@ -49,6 +51,7 @@ class Track:
     behind: int = 0
     trouble: str = ""
     full_reason: str = ""
+    fallbacks: int = 0
 
     def is_idle(self, info: StreamInfo, now: float) -> bool:
         """Whether nothing has changed since the newest backup, as far as the list of streams shows it."""
@@ -90,6 +93,7 @@ class Known:
         self.missing: dict[str, float] = {}
         #: The streams whose chains the last interval has ended.
         self.ended: set[str] = set()
+        self.deletions = DeletionCache(CONTINUOUS_MEMORY)
 
     def track(self, name: str) -> Track:
         """What is known of a stream."""

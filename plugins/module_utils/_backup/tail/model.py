@@ -32,6 +32,10 @@ class ContinuityError(TailError):
     """Nothing proves that the stream continues its last backup."""
 
 
+class CostError(TailError):
+    """The tail could be read, but a snapshot is cheaper."""
+
+
 class DeniedError(TailError):
     """The user lacks a permission to read the tail."""
 
@@ -95,14 +99,16 @@ class Head:
 class Limits:
     """When to give up.
 
-    - `gone`: deleted sequences that one answer may list. The server needs about a second for a million.
+    - `gone`: deleted sequences that one answer may list. The server needs about a second for five million.
+    - `new`: with more new messages, a snapshot is cheaper.
     - `moments`: how often to try another moment, if messages of the last one were deleted too early.
     - `patience`: seconds in which more moments than that are tried.
     - `stall`: seconds without anything new.
     - `singly`: if the server refuses a consumer, ask for each message. Otherwise a snapshot is cheaper.
     """
 
-    gone: int = 300_000
+    gone: int = 6_000_000
+    new: float = float("inf")
     moments: int = 20
     stall: float = 30.0
     singly: bool = False
@@ -110,4 +116,4 @@ class Limits:
 
 
 #: Where there is no other way to the messages, reading them may cost more than an increment.
-AT_ANY_COST = Limits(gone=1_000_000, singly=True)
+AT_ANY_COST = Limits(singly=True)

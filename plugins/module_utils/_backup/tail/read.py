@@ -6,33 +6,37 @@
 
 from __future__ import annotations
 
-import asyncio
+import dataclasses
 import itertools
 import time
 import typing as t
 
 from ..._base.times import ZERO, parse_ns
 from ..._nats.api import JetStream
-from ..._nats.deleted import stream_and_deleted
 from ..._nats.errors import NO_TIER, ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
 from ..._nats.leafnodes import LONGEST_SUBJECT
 from ..._nats.model import ConsumerInfo, Listing, StreamInfo, is_queue
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import COARSE_NS
+from ..._snapshot.v2.reader import Message
+from .index import MessageIndex
 from .model import Before, ContinuityError, DeniedError, Head, Limits, Sink, TailError
 from .pool import ReaderPool
-from .readers import OTHER, BatchReader, Intake, PushReader, SingleReader, UnusableError, quiet_moment
+from .readers import OTHER, BatchReader, Intake, PushReader, SingleReader, UnusableError
+from .scan import listed_moment
+from .tracker import Tracker, is_aged
 
 # New messages up to which one request costs less than a consumer.
 _SHORT = 5000
 # DIRECT.GET adds headers, one of them with the subject.
 _ADDED = LONGEST_SUBJECT + 512
 Reader = t.Union[BatchReader, PushReader, SingleReader]
-# How often to ask again while consumers are created or deleted, or while messages are deleted.
+# How often to ask again while consumers are created or deleted.
 _TRIES = 10
-# Deleted sequences that are always listed. Beyond it, they are only listed if they are not many more than the messages.
-_FEW, _TIMES = 10_000, 10
-More = t.Callable[[], t.Awaitable[None]]
+# The server counts a bucket's keys for each batch, and blocks its writers meanwhile. An open consumer does that once.
+_MANY_SUBJECTS = 100_000
+#: Returns the stream and what is deleted in it. It gets what is known of the stream.
+Observe = t.Callable[[StreamInfo], t.Awaitable[tuple[StreamInfo, Ranges]]]
 
 
 async def read_tail(
@@ -44,6 +48,7 @@ async def read_tail(
     consumers: bool,
     limits: Limits = Limits(),  # noqa: B008  it cannot change
     pool: ReaderPool | None = None,
+    index: MessageIndex | None = None,
 ) -> Head:
     """Read every message behind the backup, and return the moment at which they were complete.
 
@@ -52,11 +57,13 @@ async def read_tail(
       `Head.last`. It also gets some that were deleted meanwhile: the head says which.
     - `consumers`: whether to list the consumers.
     - `pool`: keeps the reader open for the next call. The moment can then be that of `info` itself.
+    - `index`: of the stream at `before`. Afterwards it is that of the returned moment.
 
     Raises TailError if the stream has to be backed up as a whole. What the sink got is then worthless. Raises
     ConnectionLostError, and what the sink raises.
     """
     check_identity(info, before)
+    tracker, sink = _tracked(js, info, before, limits, index, sink)
     parked = await pool.resume(info, before, sink) if pool else None
     intake = parked.intake if parked else Intake(info.name, before, info.state.last_seq, sink)
     listed = _listed_head(info) if pool and not consumers else None
@@ -75,7 +82,7 @@ async def read_tail(
                 if listed and await _read_listed(js, listed, before, intake, reader):
                     head = listed
                 else:
-                    head = await _read(js, info, before, intake, reader, consumers, limits)
+                    head = await _read(js, info, _Tail(before, intake, reader), tracker, consumers, limits)
                 stays = pool is not None and isinstance(reader, PushReader) and await pool.park(reader, intake, head)
                 return head
             except UnusableError:
@@ -97,6 +104,51 @@ async def read_tail(
     raise AssertionError("the last reader is always usable")
 
 
+def _tracked(
+    js: JetStream, info: StreamInfo, before: Before, limits: Limits, index: MessageIndex | None, sink: Sink
+) -> tuple[Tracker | None, Sink]:
+    """A tracker if the stream needs one, and a sink that also feeds it."""
+    if not is_aged(info, limits):
+        if index:
+            index.clear()  # it would miss these messages
+        return None, sink
+    tracker = Tracker(js, info, before, limits, index)
+
+    def both(messages: list[Message]) -> t.Awaitable[None] | None:
+        tracker.add(messages)
+        return sink(messages)
+
+    return tracker, both
+
+
+@dataclasses.dataclass(frozen=True)
+class _Tail:
+    """See `tracker.Tail`."""
+
+    before: Before
+    intake: Intake
+    reader: Reader
+
+    @property
+    def position(self) -> int:
+        return self.intake.position
+
+    def extend(self, info: StreamInfo) -> None:
+        """Let the messages up to this state pass. Raises ContinuityError."""
+        check_identity(info, self.before)
+        limit, self.intake.limit = self.intake.limit, info.last_seq
+        if info.last_seq < limit:
+            raise ContinuityError(info.name, f"the stream was rolled back from sequence {limit} to {info.last_seq}.")
+
+    async def follow(self, info: StreamInfo) -> None:
+        self.extend(info)
+        await self.reader.reach(info.last_seq)
+        await self.intake.release()
+
+    async def pause(self) -> None:
+        await self.reader.close()
+
+
 def _readers(
     js: JetStream, info: StreamInfo, before: Before, intake: Intake, limits: Limits, room: float
 ) -> t.Iterator[Reader]:
@@ -107,11 +159,14 @@ def _readers(
         return
     keeps = info.config.get("retention", "limits") == "limits"
     short = info.state.last_seq - before.last <= _SHORT
+    short &= not (is_aged(info, limits) and (info.state.get("num_subjects") or 0) > _MANY_SUBJECTS)
     batches = info.config.get("allow_direct") and js.line.batched_gets and room >= _ADDED
     if batches and (short or not keeps):
         yield BatchReader(js, info, intake)
     if keeps:
-        yield PushReader(js, info, intake, limits.stall)
+        reader = PushReader(js, info, intake, limits.stall)
+        reader.most = limits.new
+        yield reader
         if batches and not short:
             yield BatchReader(js, info, intake)
     yield SingleReader(js, info, intake)
@@ -140,26 +195,22 @@ async def _read_listed(js: JetStream, head: Head, before: Before, intake: Intake
 
 
 async def _read(
-    js: JetStream,
-    info: StreamInfo,
-    before: Before,
-    intake: Intake,
-    reader: Reader,
-    consumers: bool,
-    limits: Limits,
+    js: JetStream, info: StreamInfo, tail: _Tail, tracker: Tracker | None, consumers: bool, limits: Limits
 ) -> Head:
+    before, intake, reader = tail.before, tail.intake, tail.reader
+
+    def observe(known: StreamInfo) -> t.Awaitable[tuple[StreamInfo, Ranges]]:
+        # After a failure, read at the moment itself.
+        more = reader.more if moment else None
+        return tracker.moment(tail, more) if tracker else listed_moment(js, known, more)
+
     await reader.reach(intake.limit)
     end = time.monotonic() + limits.patience
     for moment in itertools.count():
         if moment >= limits.moments and time.monotonic() >= end:
             break
-        # After a failure, read at the moment itself.
-        more = reader.more if moment else None
-        head = await take_head(js, info, limits, consumers=consumers, more=more, pause=reader.close)
-        check_identity(head.info, before)
-        if head.last < intake.limit:
-            raise ContinuityError(info.name, f"the stream was rolled back from sequence {intake.limit} to {head.last}.")
-        intake.limit = head.last
+        head = await take_head(js, info, observe, consumers=consumers)
+        tail.extend(head.info)
         await reader.reach(head.newest(head.last), head)
         if intake.missing(head):
             continue
@@ -188,19 +239,14 @@ async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
 # Fixes one moment of a stream: its state, what is deleted, and its consumers.
 
 
-async def take_head(
-    js: JetStream, info: StreamInfo, limits: Limits, *, consumers: bool, more: More | None, pause: More
-) -> Head:
-    """Ask for the consumers, then for the stream, and do `more` at the same time. Raises TailError.
-
-    `info`: what is known of the stream. `pause`: gives up the caller's subscription, before another one is needed.
-    """
+async def take_head(js: JetStream, info: StreamInfo, observe: Observe, *, consumers: bool) -> Head:
+    """Ask for the consumers, then for the stream. `info`: what is known of it. Raises TailError."""
     name = info.name
     listing: Listing[ConsumerInfo] | None = Listing(()) if consumers else None
     for _try in range(_TRIES):
         if consumers and info.state.consumer_count:
             listing = await js.consumers(name)
-        info, gone = await _moment(js, info, limits, more, pause)
+        info, gone = await observe(info)
         if listing is None or len(listing.names) == info.state.consumer_count:
             return Head(info, gone, _time_of(info), listing)
     raise TailError(name, "consumers are being created and deleted too often to list them consistently.")
@@ -209,45 +255,6 @@ async def take_head(
 def _time_of(info: StreamInfo) -> int:
     answered = parse_ns(info.answered_at) if info.answered_at else time.time_ns()
     return max(answered, parse_ns(info.state.last_ts or ZERO))
-
-
-async def _moment(
-    js: JetStream, info: StreamInfo, limits: Limits, more: More | None, pause: More
-) -> tuple[StreamInfo, Ranges]:
-    """Return the stream and what is deleted in it."""
-    deleted, messages = info.state.num_deleted, info.state.messages
-    if deleted > _FEW + _TIMES * messages:
-        await pause()
-        for _try in range(_TRIES):
-            found = await quiet_moment(js, info.name, limits.stall)
-            if found is not None:
-                return found
-    if deleted > limits.gone:
-        # The server would list them all, and hold the stream meanwhile.
-        raise TailError(
-            info.name, f"the number of interior deletes ({deleted:,}) exceeds the limit of {limits.gone:,}."
-        )
-    asked = asyncio.ensure_future(stream_and_deleted(js, info.name))
-    try:
-        if more is not None:
-            await more()
-        info, sequences = await asked
-    finally:
-        asked.cancel()
-    first, last, messages = info.state.first_seq, info.state.last_seq, info.state.messages
-    # An empty stream that never had a message lists the sequence 0.
-    first = max(first, 1)
-    gone = Ranges.of(sequences).between(first, last)
-    if not messages and first <= last:
-        gone = Ranges(((first, last),))  # after some purges the server lists only a part
-    present = max(last - first + 1, 0) - gone.count
-    if present != messages:
-        raise TailError(
-            info.name,
-            f"the server reports a message count of {messages:,}, but its list of deleted sequences implies "
-            f"{present:,}.",
-        )
-    return info, gone
 
 
 # ------------------------------------------------------------
@@ -275,9 +282,7 @@ def check_deleted(head: Head, before: Before) -> None:
     """Raise ContinuityError if a message lives that was deleted at the backup's moment."""
     name, first, last = head.info.name, head.first, before.last
     if before.gone is not None:
-        was, is_now = before.gone.between(first, last), head.gone.between(first, last)
-        # A comparison is much faster than the difference.
-        back = Ranges() if was == is_now else was.without(is_now)
+        back = before.gone.without(head.gone).between(first, last)
         if back:
             raise ContinuityError(name, f"message {back.first} was deleted before the last backup but has reappeared.")
         return

@@ -29,7 +29,7 @@ from ..._nats.errors import NO_CONSUMER, ApiError, NatsError, PermissionDeniedEr
 from ..._nats.model import Json, StoredMessage, StreamInfo
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.v2.reader import Message, subject_text
-from .model import Before, ContinuityError, Head, Sink, TailError
+from .model import Before, ContinuityError, CostError, Head, Sink, TailError
 
 # Bytes that may wait here. What comes beyond them is read again later.
 _MOST_WAITING = 8 << 20
@@ -63,11 +63,9 @@ _ADDED = re.compile(
 )
 _END = re.compile(rb"NATS/1\.0 204 EOB\r\nNats-Num-Pending: (\d+)\r\nNats-Last-Sequence: (\d+)")
 _NONE = b"NATS/1.0 404"
-# A snapshot is cheaper for more.
-_MOST = 5000
+# A snapshot is cheaper for more, unless they are a small share of the stream.
+_MOST, _SMALL_SHARE = 5000, 0.1
 _WINDOW = 64
-# A work queue is asked for each message, one after the other.
-_MOST_SINGLE = 1000
 _SEQUENCE, _HEADER, _SIZE = map(operator.attrgetter, ("sequence", "header", "payload_size"))
 
 
@@ -263,12 +261,13 @@ class PushReader:
     """Reads one stream. Call `close` in the end.
 
     `stall`: seconds without progress. `bare`: without headers and payloads. `lasting`: set it before the first
-    read if the consumer is to stay for further backups. It ends with that consumer.
+    read if the consumer is to stay for further backups. It ends with that consumer. `most`: see `Limits.new`.
     """
 
     def __init__(self, js: JetStream, info: StreamInfo, intake: Taker, stall: float, *, bare: bool = False) -> None:
         self._js, self._info, self._intake, self._stall, self._bare = js, info, intake, stall, bare
         self.lasting = False
+        self.most = float("inf")
         self._inbox: Inbox | None = None
         self._count = 0
         self._broken = False
@@ -315,7 +314,10 @@ class PushReader:
         except RequestTimeoutError:
             self._broken = True  # the stream has no leader
             return inbox
-        if not answer.get("num_pending") and not (answer.get("delivered") or {}).get("consumer_seq"):
+        pending = (answer.get("num_pending") or 0) + ((answer.get("delivered") or {}).get("consumer_seq") or 0)
+        if pending - 1 > self.most:
+            raise CostError(name, f"a snapshot is cheaper than reading {pending - 1:,} new messages.")
+        if not pending:
             self._intake.absent(sequence)
         return inbox
 
@@ -379,7 +381,8 @@ class PushReader:
         found = numbers(words[at::width] + words[at + 1 :: width] + words[at + 2 :: width])
         expected = list(range(self._count + 1, self._count + 1 + count))
         self._count += count
-        if found[count:-count] != expected or self._intake.full:
+        was_full = self._intake.full
+        if found[count:-count] != expected or was_full:
             self._broken = True
             return None
         texts = subject_text(b" ".join(subjects)).split(" ")
@@ -485,8 +488,7 @@ class SingleReader:
 
     def __init__(self, js: JetStream, info: StreamInfo, intake: Intake) -> None:
         self._js, self._name, self._intake = js, info.name, intake
-        average = info.bytes // max(info.state.messages, 1)
-        self._window = max(1, min(_WINDOW, _BYTES // (average + 1)))
+        self._window = request_window(info)
 
     async def reach(self, sequence: int, head: Head | None = None) -> None:
         """Read what lives at `head` up to this sequence. Without a head, do nothing. Raises TailError."""
@@ -495,7 +497,7 @@ class SingleReader:
         first = max(self._intake.position + 1, head.first)
         live = Ranges(((first, sequence),) if first <= sequence else ()).without(head.gone)
         count = live.count
-        if count > _MOST:
+        if count > max(_MOST, _SMALL_SHARE * head.info.state.messages):
             raise TailError(
                 self._name,
                 f"there are too many new messages ({count:,}) to read individually, and no consumer can read them.",
@@ -519,6 +521,11 @@ class SingleReader:
 
     async def close(self) -> None:
         """Nothing to do."""
+
+
+def request_window(info: StreamInfo) -> int:
+    """How many messages may be requested at the same time."""
+    return max(1, min(_WINDOW, _BYTES // (info.bytes // max(info.state.messages, 1) + 1)))
 
 
 def as_message(found: StoredMessage) -> Message:
@@ -578,54 +585,13 @@ class Inbox:
             self._arrived.set()
 
 
-# ------------------------------------------------------------
-# Finds what is deleted in a stream by what is left, where that is much less: an old key-value bucket, for example.
-
-
-class _Sequences:
-    """Takes messages, and keeps their sequences."""
-
-    full = False
-
-    def __init__(self) -> None:
-        self.position = 0
-        self.found: list[int] = []
-
-    def start(self) -> int:
-        self.found.clear()
-        return 1
-
-    def take(self, *messages: Message) -> None:
-        self.found += map(_SEQUENCE, messages)
-        self.position = self.found[-1]
-
-    def absent(self, sequence: int) -> None:
-        self.position = max(self.position, sequence)
-
-    async def release(self) -> None:
-        """Nothing waits for them."""
-
-
-async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamInfo, Ranges] | None:
-    """Return the stream and what is deleted in it. `None` if something was deleted while it was read."""
-    info = await js.stream_info(name)
-    first, last, messages = info.state.first_seq, info.state.last_seq, info.state.messages
-    sequences, keeps = _Sequences(), info.config.get("retention", "limits") == "limits"
-    pushed = keeps and await read_pushed(js, info, sequences, stall, bare=True)
-    found = sequences.found if pushed else await _one_by_one(js, name, first, messages)
-    present = Ranges.of(each for each in found if each <= last)
-    after = (await js.stream_info(name)).state
-    stored = int(after["last_seq"]) - last
-    if present.count != messages or int(after["messages"]) != messages + stored:
-        return None
-    return info, Ranges(((max(first, 1), last),)).without(present)
-
-
-async def read_pushed(js: JetStream, info: StreamInfo, taker: Taker, stall: float, *, bare: bool = False) -> bool:
-    """Read up to the end of `info` with a consumer. Returns false if the account's tiers or limits allow none."""
+async def read_pushed(
+    js: JetStream, info: StreamInfo, taker: Taker, stall: float, *, bare: bool = False, until: int = 0
+) -> bool:
+    """Read `until` a sequence or the end with a consumer. Returns false if the account's tiers or limits allow none."""
     reader = PushReader(js, info, taker, stall, bare=bare)
     try:
-        await reader.reach(info.last_seq)
+        await reader.reach(until or info.last_seq)
     except ApiError as exc:
         if exc.err_code not in NO_CONSUMER:
             raise
@@ -633,14 +599,3 @@ async def read_pushed(js: JetStream, info: StreamInfo, taker: Taker, stall: floa
     finally:
         await asyncio.shield(reader.close())
     return True
-
-
-async def _one_by_one(js: JetStream, name: str, sequence: int, messages: int) -> list[int]:
-    found: list[int] = []
-    while len(found) < min(messages, _MOST_SINGLE):
-        message = await js.message(name, sequence, next_of=">", payload=False)
-        if message is None:
-            break
-        found.append(message.sequence)
-        sequence = message.sequence + 1
-    return found

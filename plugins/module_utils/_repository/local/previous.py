@@ -12,6 +12,7 @@ import typing as t
 
 from ..._base.files import DATA, file_size
 from ..._base.lookup import names_in
+from ..._snapshot.ranges import Ranges
 from ..checks.backup import Backup, inspect, survey
 from ..checks.records import last_check, save_check
 from ..errors import InvalidBackupError, PathError
@@ -101,7 +102,17 @@ class DirectoryBackups(PreviousBackups):
         if manifest.chain is None:
             return super().chain_end(backup)
         moment = last_moment(os.path.join(backup.path, tails_of(manifest)[-1]), manifest.chain["last_at"])
-        return ChainEnd(moment.time_ns, moment.gone)
+        return ChainEnd(moment.time_ns, None if moment.delta else moment.gone)
+
+    def replayed_deletions(self, backup: Backup) -> Ranges | None:
+        from ..._snapshot.increments.reader import Deletions, read_moments  # noqa: PLC0415  it loads slowly
+
+        deletions = Deletions()
+        for name in tails_of(t.cast("Manifest", backup.manifest)):
+            for moment in read_moments(os.path.join(backup.path, name)):
+                deletions.add(moment)
+        last = deletions.resolved()
+        return last.gone if last else None
 
     def append(self, backup: Backup, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
         from .append import append_increment  # noqa: PLC0415  it loads slowly

@@ -110,7 +110,7 @@ async def live_sequences(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, R
     held = held_sequences(info.state)
     if held is not None:
         return info, held
-    from ..._backup.tail.readers import quiet_moment  # noqa: PLC0415  few runs need it, and it loads slowly
+    from ..._backup.tail.scan import quiet_moment  # noqa: PLC0415  few runs need it, and it loads slowly
 
     try:
         found = await quiet_moment(js, info.name, _STALL)

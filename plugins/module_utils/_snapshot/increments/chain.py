@@ -19,7 +19,7 @@ from ..errors import FormatError
 from ..reader import Consumer, Snapshot, open_snapshot
 from ..removal import ALL, LIMITS, SUBJECT, Rules, chunks_of, ended_schedule
 from ..v2.reader import Message
-from .reader import Moment, last_moment, read_moments, read_tail
+from .reader import Deletions, Moment, last_moment, read_moments, read_tail
 
 #: Reads the candidates from the start, by rising sequence. Its argument says whether their payloads are needed.
 Candidates = Callable[[bool], Iterator[Message]]
@@ -129,27 +129,31 @@ def open_chain(
 
     - after: the last sequence of the backup itself. known: bytes of the stream.
     - newest: the number of increments, and where the moment of the last one begins in the last file. Then the files are
-      not read to find it.
+      not read to find it, unless it is a delta.
 
     Increments after until_ns are not read, so they may be damaged. Raises FormatError and OSError.
     """
     base = open_snapshot(data, stop, known)
     if base.format == "V1" and base.index is None and not tails:
         raise FormatError("state_unreadable", "the snapshot has no index")
-    before = at = None
+    at = None
     number, used = 0, 0
     if until_ns is None and newest is not None and tails:
-        number, used = newest[0], len(tails)
         at = last_moment(tails[-1], newest[1])
+        at, number, used = (None, 0, 0) if at.delta else (at, newest[0], len(tails))
+    deletions = Deletions()
     for files, one in () if at else _moments(tails, after, stop):
+        deletions.add(at)
         used = files
-        before, at = at, one
+        at = one
         number += 1
         if until_ns is not None and one.time_ns >= until_ns:
             break
     if at is None:
         raise FormatError("chain_incomplete", "the backup chain has no incremental backup")
     exact = until_ns is None or at.time_ns <= until_ns
+    before = None if exact else deletions.resolved()
+    at = deletions.add(at).resolved() or at
     before = at if exact else before
     least = 0 if exact else before.last_seq if before else _reached(base, after, until_ns or 0)
     return ChainSnapshot(

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import zlib
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ..._base import shapes as s
@@ -24,9 +24,11 @@ from ..v2.reader import MAGIC, Entry, EntryParser, Message, Other, Sieve, subjec
 
 _READ = 256 * 1024
 NAME = b"moment"
-# One million deleted messages, each alone, need this many bytes.
-_MOST_GONE = 16 * 1024 * 1024
+#: Bytes of the deleted ranges of a recovery point. A range takes about two.
+MOST_GONE = 16 * 1024 * 1024
 _MOST_CONTENT = 32 * 1024 * 1024
+# Ranges of deltas that are sorted and merged at once.
+_MOST_PENDING = 100_000
 _PAIR = s.record({"consumer_seq": s.count, "stream_seq": s.count})
 _CONSUMER = s.record({"name": s.name, "config": s.mapping, "ack_floor": _PAIR, "in_archive": s.flag})
 _CONTENT = s.record(
@@ -37,7 +39,10 @@ _CONTENT = s.record(
         "state": s.record({"messages": s.count, "first_seq": s.count, "last_seq": s.count}),
         "consumers": s.listed(_CONSUMER),
     },
-    {"sources": s.listed(s.record({"key": s.text, "seq": s.count, "at": s.count, "behind": s.flag}, only=True))},
+    {
+        "sources": s.listed(s.record({"key": s.text, "seq": s.count, "at": s.count, "behind": s.flag}, only=True)),
+        "delta": s.flag,
+    },
     only=True,
 )
 
@@ -139,7 +144,8 @@ class Moment:
     - time_ns: of the moment, in nanoseconds since 1970.
     - after: the messages of this increment come after this sequence. messages: their number.
     - config, state: as in the JetStream API. consumers, sources: records of them, as in a manifest.
-    - gone: the deleted messages between the first and the last sequence.
+    - gone: the deleted messages between the first and the last sequence. delta: it has only those deleted since the
+      previous moment. `held` and `holds` then need the result of `Deletions.resolved`.
     - unchanged_until: the stream was still as at the moment before until this time; 0 if unknown. It follows the
       compressed content, because releases before 1.3.0 reject a new field in it.
     """
@@ -153,6 +159,7 @@ class Moment:
     gone: Ranges
     sources: Sequence[dict[str, Any]] = ()
     unchanged_until: int = 0
+    delta: bool = False
 
     @property
     def first_seq(self) -> int:
@@ -181,6 +188,7 @@ class Moment:
             "state": self.state,
             "consumers": self.consumers,
             **({"sources": self.sources} if self.sources else {}),
+            **({"delta": True} if self.delta else {}),
         }
         packed = zlib.compress(json.dumps(content, separators=(",", ":")).encode())
         packed += self.unchanged_until.to_bytes(8, "little") if self.unchanged_until else b""
@@ -194,10 +202,46 @@ class Moment:
             content = parse_json(text, MOST_METADATA)
             check(content, _CONTENT)
             content["consumers"], content["state"] = tuple(content["consumers"]), StreamState(content["state"])
-            gone = Ranges.load(_unpacked(entry.header or b"", _MOST_GONE)[0])
+            gone = Ranges.load(_unpacked(entry.header or b"", MOST_GONE)[0])
             return cls(time_ns=entry.time_ns, gone=gone, unchanged_until=int.from_bytes(rest[:8], "little"), **content)
         except (ValueError, KeyError, TypeError, zlib.error) as error:
             raise FormatError("tail_invalid", f"cannot read a recovery point: {error}", entry.place) from None
+
+
+class Deletions:
+    """Adds up the deltas of a chain. Call `add` with each moment in order."""
+
+    def __init__(self) -> None:
+        self._gone = Ranges()
+        self._pending: list[tuple[int, int]] = []
+        self._last: Moment | None = None
+
+    def add(self, moment: Moment | None) -> Deletions:
+        """Take the next moment, if there is one."""
+        if moment is None:
+            return self
+        self._last = moment
+        if not moment.delta:
+            self._gone, self._pending = moment.gone, []
+        elif moment.gone.runs + len(self._pending) <= _MOST_PENDING:
+            self._pending += moment.gone
+        else:
+            self._merge(moment)
+        return self
+
+    def _merge(self, moment: Moment) -> None:
+        added, self._pending = Ranges.covering(sorted(self._pending)).joined(moment.gone), []
+        self._gone = self._gone.joined(added).between(moment.first_seq, moment.last_seq)
+        span = max(moment.last_seq - max(moment.first_seq, 1) + 1, 0)
+        if span - self._gone.count != moment.state.messages or 2 * self._gone.runs > MOST_GONE:
+            raise _invalid("the deleted sequences do not match the message count", f"sequence {moment.last_seq}")
+
+    def resolved(self) -> Moment | None:
+        """The last moment, with all its deleted sequences. Raises FormatError."""
+        if self._last is None or not self._last.delta:
+            return self._last
+        self._merge(self._last)
+        return replace(self._last, gone=self._gone, delta=False)
 
 
 def _unpacked(data: bytes, most: int) -> tuple[bytes, bytes]:

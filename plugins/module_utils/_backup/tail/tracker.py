@@ -1,0 +1,327 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Tracks the deletions of a stream that has too many to list them for each incremental backup.
+
+The tracker collects sequences that are certainly deleted, so the rest is a superset of the stream. If that superset is
+as large as the server's message count, it is the stream. A deletion counts for a response only if it was observed
+before the request, or if an earlier message implies it. Predictions only choose which messages to request.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import bisect
+import itertools
+import typing as t
+import weakref
+
+from ..._base.threads import in_thread
+from ..._base.times import SECOND, ZERO, parse_ns
+from ..._nats.api import JetStream
+from ..._nats.errors import PermissionDeniedError
+from ..._nats.model import StreamInfo, is_queue
+from ..._snapshot.ranges import Ranges
+from ..._snapshot.removal import SUBJECT, Rules
+from ..._snapshot.v2.reader import Message
+from .index import MOST_ENTRIES, MessageIndex, keys_of
+from .model import Before, Limits, TailError
+from .scan import LONG_LIST, Gaps, Meanwhile, allows_consumer, list_size, listed_moment, probe, scan
+
+# Deleted sequences that are listed each time: always, for each message, and at most.
+_FEW, _TIMES, _MANY = 10_000, 10, 300_000
+# A server disconnects a client for which 64 MiB are pending.
+_LONGEST_LIST = 48 << 20
+# The cost of a scanned and of a requested message, in listed sequences. No scan may cost more than the third.
+_SCANNED, _REQUESTED, _MOST_COST = 15, 400, 400_000_000
+# A stream that costs no more is always scanned as a whole.
+_CHEAP = 40_000
+# Scans may cost this share of the list before that is requested.
+_SCAN_SHARE = 0.25
+# Scans go backwards through these shares of the sequences, because most deletions hit recent messages.
+_SHARES = (1 / 512, 1 / 64, 1 / 8, 1)
+# Rounds in all, rounds between two scans, and complete scans.
+_ROUNDS, _PATIENCE, _PASSES = 200, 20, 3
+# A server stores a message and removes those that it replaces in two steps. A response can show the state in between.
+_DEFICITS = 3
+# After so many rounds, revisions that later ones have displaced count even if the confirmation comes after the count.
+_STRICT_ROUNDS = 3
+# A scan is cheaper than looking up more subjects.
+_MOST_WRITTEN = 200_000
+# Jobs that workers may finish between two requests, and the consumers and jobs for which requests are worthwhile.
+_AHEAD, _MOST_CONSUMERS, _MOST_JOBS = 8, 64, 20_000
+# A server may remove an expired message so much later.
+_EXPIRY_LAG = 60 * SECOND
+# Ranges from which recent deletions are merged into the long list.
+_MOST_RECENT = 20_000
+_long_lists: weakref.WeakKeyDictionary[JetStream, asyncio.Lock] = weakref.WeakKeyDictionary()
+
+
+def is_aged(info: StreamInfo, limits: Limits) -> bool:
+    """Whether a stream needs a tracker."""
+    return info.state.num_deleted > min(_FEW + _TIMES * info.state.messages, _MANY, limits.gone)
+
+
+class Tail(t.Protocol):
+    """The reader of the new messages, which passes them to `Tracker.add`."""
+
+    @property
+    def position(self) -> int:
+        """It has seen or skipped all sequences up to here."""
+
+    async def follow(self, info: StreamInfo) -> None:
+        """Read up to this state, if possible."""
+
+    async def pause(self) -> None:
+        """Give up the subscription, before another one is needed."""
+
+
+class _Deleted:
+    """A growing set of sequences. Adding a few does not copy the millions that it may have."""
+
+    def __init__(self, gone: Ranges) -> None:
+        self._old, self._recent, self._count = gone, Ranges(), gone.count
+
+    def add(self, gone: Ranges) -> None:
+        new = self.others(gone)
+        self._count += new.count
+        self._recent = self._recent.joined(new) if new else self._recent
+        if self._recent.runs > _MOST_RECENT:
+            self.ranges()
+
+    def others(self, sequences: Ranges) -> Ranges:
+        """Those that it does not have."""
+        return sequences.without(self._old).without(self._recent)
+
+    def __contains__(self, sequence: int) -> bool:
+        return sequence in self._recent or sequence in self._old
+
+    def count_in(self, part: Ranges) -> int:
+        return sum(one.between(part.first, part.last).count for one in (self._old, self._recent))
+
+    def count_from(self, first: int) -> int:
+        return self._count - self.count_in(Ranges.span(0, first - 1))
+
+    def ranges(self) -> Ranges:
+        self._old, self._recent = self._old.joined(self._recent), Ranges()
+        return self._old
+
+
+class Tracker:
+    """Finds recovery points of one stream behind the backup `before`. It keeps `index` up to date."""
+
+    def __init__(
+        self, js: JetStream, info: StreamInfo, before: Before, limits: Limits, index: MessageIndex | None
+    ) -> None:
+        self._keeps_index, index = index is not None, index or MessageIndex()
+        self._js, self._info, self._before, self._limits, self._index = js, info, before, limits, index
+        self._rules = rules = Rules.of(info.config)
+        self._committed = (before.gone or Ranges()).between(self._first, before.last)
+        self._consumes = allows_consumer(js, info)
+        self._small = self._cost(info.state.messages) <= _CHEAP
+        self._deleted = _Deleted(Ranges() if self._small else self._committed)
+        self._indexes = bool(rules.max_msgs_per_subject or rules.rollups or rules.ttl)
+        if not self._indexes or index.limit != rules.max_msgs_per_subject or index.entries >= MOST_ENTRIES:
+            index.clear()
+        index.start, index.limit = min(index.start, before.last + 1), rules.max_msgs_per_subject
+        # New messages up to here are known. `_skipped`: the gaps between them that are not counted yet.
+        self._position, self._skipped = before.last, list[Ranges]()
+        # The subjects of new messages that were not looked up yet, each with the sequence of its last rollup.
+        self._written: dict[bytes, int] = {}
+        self._scans = self._spent = self._scanned_from = 0
+
+    @property
+    def _first(self) -> int:
+        return max(self._info.state.first_seq, 1)
+
+    def _cost(self, messages: int) -> int:
+        return messages * (_SCANNED if self._consumes else _REQUESTED)
+
+    def _surplus(self) -> int:
+        """The number of deletions that it has not found."""
+        span = max(self._info.last_seq - self._first + 1, 0)
+        return span - self._deleted.count_from(self._first) - self._info.state.messages
+
+    def add(self, messages: t.Sequence[Message]) -> None:
+        """Take the next new messages. The sequences between them are deleted."""
+        messages = messages[bisect.bisect_left(messages, (self._position + 1,)) :]
+        if not messages:
+            return
+        gaps = Gaps(self._position + 1, messages[-1].sequence)
+        gaps.take(*messages)
+        self._position = gaps.position
+        self._skipped.append(gaps.finish())
+        if not self._indexes:
+            return
+        keys = keys_of(messages)
+        self._index.add(messages, keys, ttl=self._rules.ttl)
+        for key, one in zip(keys, messages) if len(self._written) < _MOST_WRITTEN else ():
+            rollup = one.header and self._rules.rollup(one.header) == SUBJECT
+            self._written[key] = one.sequence if rollup else self._written.get(key, 0)
+
+    async def moment(self, tail: Tail, meanwhile: Meanwhile) -> tuple[StreamInfo, Ranges]:
+        """Return the stream and what is deleted in it. `meanwhile`: for `listed_moment`. Raises TailError."""
+        await self._compact()
+        try:
+            proven = await self._search(tail)
+        except PermissionDeniedError:
+            if not self._can_list():
+                raise
+            proven = False
+        if not proven:
+            await self._list(tail, meanwhile)
+        return self._info, self._deleted.ranges().between(self._first, self._info.last_seq)
+
+    async def _search(self, tail: Tail) -> bool:
+        """Returns false if the server's list is the cheaper way, or the only one."""
+        await self._catch_up(tail, 0)
+        waited = deficits = 0
+        for number in range(_ROUNDS):
+            found = await self._probe(await self._due())
+            observed = max(tail.position, self._position)
+            self._info = await self._js.stream_info(self._info.name)
+            late, displaced = await self._catch_up(tail, observed)
+            surplus, waited = self._surplus(), waited + 1
+            if not (surplus or late or (displaced and number < _STRICT_ROUNDS)):
+                return True
+            deficits = deficits + 1 if surplus + late + displaced < 0 else 0
+            if deficits == _DEFICITS:
+                self._deleted, self._scanned_from = _Deleted(Ranges()), 0  # a deleted message has reappeared
+                continue
+            racing = surplus <= 0 or found or (is_queue(self._info.config) and waited == 1)
+            if racing and waited < _PATIENCE and not (self._small and surplus >= 0):
+                continue
+            part, waited = self._next_part(whole=self._small or surplus <= 0), 0
+            if not await self._scan(tail, part):
+                return False
+            # What exists after the count existed at the count, so a subset of the right size is a proof too.
+            if part == Ranges.span(self._first, self._info.last_seq) and not self._surplus():
+                return True
+        return False
+
+    async def _catch_up(self, tail: Tail, observed: int) -> tuple[int, int]:
+        """Account for the new messages. Returns the numbers of gaps behind `observed`, and of confirmed revisions."""
+        await tail.follow(self._info)
+        last = self._info.last_seq
+        unread = Ranges.span(max(self._position + 1, tail.position + 1, self._first), last)
+        await probe(self._js, self._info, self._deleted.others(unread), self.add)
+        skipped = Ranges.covering(itertools.chain(*self._skipped, Ranges.span(self._position + 1, last)))
+        self._position, self._skipped = last, []
+        self._deleted.add(skipped)
+        displaced = await in_thread(lambda _stop: self._displaced()) if self._written else Ranges()
+        late = skipped.after(max(observed, self._first - 1)).count
+        if self._index.limit == 1 == self._info.config.get("max_msgs_per_subject"):
+            self._deleted.add(displaced)
+            return late, 0
+        # With a longer history, the explicit deletion of one revision saves the oldest one, and the count is the same.
+        return late, await self._probe(displaced)
+
+    def _displaced(self) -> Ranges:
+        """The messages for which the new ones of their subjects leave no room."""
+        written, self._written, found, limit = self._written, {}, [], self._index.limit
+        for key, rollup in written.items():
+            if limit or rollup:
+                live = [one for one in self._index.sequences(key, self._is_obsolete) if one not in self._deleted]
+                found += live[: max(len(live) - limit if limit else 0, bisect.bisect_left(live, rollup))]
+        return Ranges.of(sorted(set(found)))
+
+    def _is_obsolete(self, sequence: int) -> bool:
+        """Later deletions stay in the index, because this backup may have to be repeated."""
+        return sequence in self._committed or sequence < self._first
+
+    async def _compact(self) -> None:
+        needed = self._info.state.messages + _FEW
+        if self._index.entries > min(1.5 * needed, (needed + MOST_ENTRIES) / 2):
+            await in_thread(lambda _stop: self._index.retain(lambda one: not self._is_obsolete(one)))
+
+    async def _due(self) -> Ranges:
+        """The messages that have expired, or that workers may have acknowledged."""
+        info, due = self._info, Ranges()
+        if self._rules.ttl:
+            since = parse_ns(self._before.state.last_ts or ZERO) - _EXPIRY_LAG
+            due = Ranges.of(dict.fromkeys(self._index.expired(since, parse_ns(info.server_now()))))
+        if is_queue(info.config) and 0 < info.state.consumer_count <= _MOST_CONSUMERS and not self._small:
+            live, surplus = self._deleted.others(Ranges.span(self._first, self._position)), max(self._surplus(), 0)
+            for one in (await self._js.consumers(info.name)).items:
+                delivered = int(one.delivered.get("stream_seq") or 0)
+                behind = _newest(
+                    live.between(1, delivered), min(2 * surplus + one.num_ack_pending + 4 * _AHEAD, _MOST_JOBS)
+                )
+                due = due.joined(behind).joined(Ranges.of(itertools.islice(live.after(delivered).each(), _AHEAD)))
+        return due
+
+    async def _probe(self, suspects: Ranges) -> int:
+        """Request messages, unless a scan is cheaper. Returns how many are deleted."""
+        suspects = self._deleted.others(suspects.between(self._first, self._position))
+        if suspects.runs * _REQUESTED > _CHEAP + self._cost(self._info.state.messages):
+            return 0
+        gone = await probe(self._js, self._info, suspects)
+        self._deleted.add(gone)
+        return gone.count
+
+    def _next_part(self, *, whole: bool) -> Ranges:
+        first, last = self._first, self._info.last_seq
+        end = last if whole or self._scanned_from <= first else self._scanned_from - 1
+        starts = (last - int((last - first) * share) for share in _SHARES[-1 if whole else 0 :])
+        # The stream grows meanwhile, which moves each start a little.
+        self._scanned_from = next((one for one in starts if end - one >= last - end), first)
+        return Ranges.span(self._scanned_from, end)
+
+    async def _scan(self, tail: Tail, part: Ranges) -> bool:
+        """Find all deletions in one range, and index its messages. Returns false if that costs too much."""
+        if not part:
+            return True
+        info, index, start = self._info, self._index, self._index.start
+        messages = min(part.count - self._deleted.count_in(part), info.state.messages)
+        cost = _FEW + self._cost(messages)
+        # An index that is kept saves later scans, so building it is not charged.
+        builds = self._indexes and part.first < start <= part.last + 1 and info.state.messages < MOST_ENTRIES
+        self._spent += 0 if builds and self._keeps_index else cost
+        self._scans += part.first == self._first and not self._small
+        wasteful = self._can_list() and self._spent > _CHEAP + _SCAN_SHARE * info.state.num_deleted
+        if self._scans > _PASSES or cost > _MOST_COST or wasteful:
+            return False
+
+        def found(messages: t.Sequence[Message]) -> None:
+            new = messages[: bisect.bisect_left(messages, (start,))]
+            index.add(new, keys_of(new), ttl=self._rules.ttl)
+
+        if self._consumes:
+            await tail.pause()
+            gone = await scan(self._js, info, part, self._limits.stall, found if builds else None)
+            if gone is None:
+                self._consumes = False
+                return await self._scan(tail, part)
+        else:
+            gone = await probe(self._js, info, self._deleted.others(part), found if builds else None)
+        index.start = part.first if builds else start
+        await in_thread(lambda _stop: self._deleted.add(gone))
+        return True
+
+    def _can_list(self) -> bool:
+        # If a long list has cost the connection, the server's `max_pending` is too low for another one.
+        longest = LONG_LIST if self._js.connection.losses or self._js.linked else _LONGEST_LIST
+        return self._info.state.num_deleted <= self._limits.gone and list_size(self._info) <= longest
+
+    async def _list(self, tail: Tail, meanwhile: Meanwhile) -> None:
+        if not self._can_list():
+            raise TailError(
+                self._info.name,
+                "the stream has too many interior deletes to list, and changes too fast or is too large to scan.",
+            )
+        self._deleted = _Deleted(Ranges())  # frees memory
+        if list_size(self._info) > LONG_LIST:
+            await tail.pause()
+        async with _long_lists.setdefault(self._js, asyncio.Lock()):
+            self._info, gone = await listed_moment(self._js, self._info, meanwhile)
+        self._deleted = _Deleted(gone)
+
+
+def _newest(sequences: Ranges, count: int) -> Ranges:
+    """The highest ones."""
+    for first, last in zip(*map(reversed, sequences.ends)):
+        if count <= last - first + 1:
+            return sequences.after(last - count)
+        count -= last - first + 1
+    return sequences
