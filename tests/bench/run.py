@@ -29,7 +29,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from bench import aged, continuous, copies, playbook, undo
+from bench import aged, continuous, copies, playbook, small_messages, undo
 from bench import cluster as large
 from bench.accounts import account_restore, small_rows
 from bench.measuring import ENGINE, HIDING, MIB, Bench, Figure, Row, Side, heading, line, measure, rounds
@@ -41,6 +41,7 @@ from servers.object_store import ObjectStore
 from servers.proxy import Proxy
 
 GIB = 1024 * MIB
+MESSAGES = int(os.environ.get("BENCH_MESSAGES", "1000000"))
 
 
 def main_rows(bench: Bench, count: int, only: set[str]) -> Iterator[Row]:
@@ -189,6 +190,10 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
         if "undo" in only:
             with Server(Options()) as server:
                 yield from undo.rows(Bench(server, directory), count, size)
+        for form, version in small_messages.FORMATS.items():
+            if f"small_{form.lower()}" in only:
+                with Server(Options(version=version)) as server:
+                    yield from small_messages.rows(Bench(server, directory), count, MESSAGES, form)
         if only & {"copy", "encrypted"}:
             with Server(Options()) as server, ObjectStore() as store:
                 yield from copies.large_rows(Bench(server, directory), store, count, only, size)
@@ -230,6 +235,8 @@ def main() -> None:
         "encrypted",
         "fetch",
         "account",
+        "small_v2",
+        "small_v1",
     ]
     every += ["again", "single", "cluster", "look", "places", "follow", "playbook", "undo", *sorted(continuous.ROWS)]
     every += ["events_increment", "aged"]
