@@ -91,8 +91,8 @@ options:
     default: false
     version_added: 1.3.0
 notes:
-  - Full verification runs in Python. If C(numba) is installed for the module's interpreter, it accelerates files of
-    64 MiB or more, with identical results. RV(backups[].engine) reports which engine was used.
+  - Full verification runs in Python. If C(numba) is installed for the module's interpreter, it accelerates large
+    backups, with identical results. RV(backups[].engine) reports which engine was used.
   - Compiled code is cached in C(~/.cache/natsops), provided that no other user can write to that directory.
   - Install C(google-crc32c) for faster checksums.
 extends_documentation_fragment:

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 READS_AND_WRITES = "system calls that read or write"
+SNAPSHOT_CALLS = "calls in _snapshot"
 #: The kernel does not count these, and Python has no audit event for them. Each is a system call, or a few.
 UNHEARD = {
     "system calls that sync": (os, "fsync fdatasync sync"),
@@ -75,6 +76,12 @@ def audit(event: str, args: tuple[Any, ...]) -> None:
         counts["file operations"] += 1
 
 
+def count_calls(frame: Any, event: str, _argument: Any) -> None:
+    """Python code that runs for each message is the main cost of small messages."""
+    if event == "call" and "module_utils._snapshot" in frame.f_globals.get("__name__", ""):
+        counts[SNAPSHOT_CALLS] += 1
+
+
 def write() -> None:
     counts["KiB allocated"] = tracemalloc.get_traced_memory()[1] // 1024
     if READS_AND_WRITES in counts:
@@ -91,6 +98,9 @@ if __name__ == "__main__":
         counts[READS_AND_WRITES] = -reads_and_writes("self")
         machinery: Any = importlib.import_module("importlib._bootstrap")
         machinery._find_and_load = without_counts(machinery._find_and_load)
+    if os.environ.get("NATSOPS_COUNT_CALLS"):
+        sys.setprofile(count_calls)
+        threading.setprofile(count_calls)
     sys.addaudithook(audit)
     tracemalloc.start()
     atexit.register(write)

@@ -12,15 +12,17 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from bench import aged
-from bench.counting import READS_AND_WRITES
+from bench import aged, small_messages
+from bench.counting import READS_AND_WRITES, SNAPSHOT_CALLS
 from bench.link import Link
+from bench.measuring import Bench
 from bench.scale import add_history, fill
-from servers import Server
+from servers import Options, Server
 from servers.ansible import ModuleProcess
 
 RECORDED = Path(__file__).with_name("counts.json")
-STREAMS, SETS = 100, 30
+PRELUDE = str(Path(__file__).with_name("counting.py"))
+STREAMS, SETS, MESSAGES = 100, 30, 50_000
 Counts = dict[str, dict[str, int]]
 
 
@@ -29,7 +31,7 @@ def counted() -> Counts:
     found: Counts = {}
     with Server() as server, tempfile.TemporaryDirectory() as root:
         path, file = f"{root}/backups/APP", Path(root, "counts")
-        env = {"NATSOPS_PRELUDE": str(Path(__file__).with_name("counting.py")), "NATSOPS_COUNTS": str(file)}
+        env = {"NATSOPS_PRELUDE": PRELUDE, "NATSOPS_COUNTS": str(file)}
 
         def count(title: str, module: str, **options: Any) -> None:
             link = Link(server.port)
@@ -56,6 +58,26 @@ def counted() -> Counts:
     return found
 
 
+def of_small_messages() -> Counts:
+    """Polling makes the other counts of these operations depend on the server's speed."""
+    found: Counts = {}
+    for form, version in small_messages.FORMATS.items():
+        with Server(Options(version=version)) as server, tempfile.TemporaryDirectory() as root:
+            bench, file = Bench(server, Path(root)), Path(root, "counts")
+            env = {"NATSOPS_PRELUDE": PRELUDE, "NATSOPS_COUNTS": str(file), "NATSOPS_COUNT_CALLS": "1"}
+            for one in small_messages.operations(bench, MESSAGES):
+                one.prepare()
+                before = server.monitor("/varz")
+                result = ModuleProcess(f"jetstream_{one.module}", one.options, env=env).wait()
+                assert not result.get("failed"), result["msg"]
+                counts, after = json.loads(file.read_text(encoding="utf-8")), server.monitor("/varz")
+                found[f"{form}: {one.title}"] = {
+                    **{name: counts[name] for name in (SNAPSHOT_CALLS, "KiB allocated")},
+                    "KiB transferred": sum(after[name] - before[name] for name in ("in_bytes", "out_bytes")) // 1024,
+                }
+    return found
+
+
 def grown(before: Counts, now: Counts) -> list[str]:
     """A line for each count that has grown too much."""
     return [
@@ -72,12 +94,12 @@ def _allowed(name: str, recorded: int) -> float:
     if name == "KiB allocated":
         return recorded * 1.5 + 4096  # it also depends on Python's version, and on how threads take turns
     # The C library reads files of the machine, such as /etc/passwd.
-    return recorded * 1.1 + (50 if name == READS_AND_WRITES else 0)
+    return recorded * 1.1 + (50 if name in (READS_AND_WRITES, "KiB transferred") else 0)
 
 
 def main() -> str | None:
     """Entry point."""
-    now = counted()
+    now = {**counted(), **of_small_messages()}
     for title, counts in now.items():
         print(f"{title}: {', '.join(f'{value:,} {name}' for name, value in sorted(counts.items()))}")
     if "--record" in sys.argv:

@@ -5,24 +5,25 @@
 
 from __future__ import annotations
 
-import asyncio
 import dataclasses
 import functools
 import json
 import os
 import random
 import shutil
+import sys
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-import nats
-
-from bench.measuring import Bench, Figure, Row, measure_module, rounds
-from servers import Options, oracle
+from bench.measuring import Bench, Figure, Row, measure, measure_module, rounds
+from servers import Options, bulk, oracle
+from servers.ansible import COLLECTION
 from servers.binaries import nats_server
 
 #: The server version that writes each snapshot format.
 FORMATS = {"V2": Options().version, "V1": "2.14.10"}
+# A backup host compiles the kernels once, not for each run.
+_COMPILE = f"from ansible_collections.{COLLECTION}.plugins.module_utils._snapshot.check.engine import *; accelerated()"
 EVENTS = {"name": "EVENTS", "subjects": ["events.>"]}
 BUCKET = {
     "name": "KV_users",
@@ -48,26 +49,6 @@ class Operation:
     messages: int | None = None
 
 
-def publish(bench: Bench, subjects: Iterable[str], seed: int) -> None:
-    """Publish about 150 bytes of JSON to each subject."""
-
-    async def work() -> None:
-        client, rng = await nats.connect(bench.endpoint.urls, **bench.endpoint.auth("app")), random.Random(seed)
-        names = list(subjects)
-        for number, subject in enumerate(names, 1):
-            body = (
-                b'{"id":"%016x","type":"order.updated","customer":%d,"amount":%d,"currency":"EUR",'
-                b'"status":"confirmed","region":"eu-west","version":%d}'
-            ) % (rng.getrandbits(64), rng.randrange(10**6), rng.randrange(10**5), number)
-            if number % 2000 and number < len(names):
-                await client.publish(subject, body)
-            else:
-                await client.request(subject, body, timeout=120)
-        await client.close()
-
-    asyncio.run(work())
-
-
 def operations(bench: Bench, size: int) -> list[Operation]:
     """Back up `size` events and `size` keys, and return what to do with these backups."""
     server, rng = bench.endpoint, random.Random(1)
@@ -78,11 +59,12 @@ def operations(bench: Bench, size: int) -> list[Operation]:
         measure_module(name, {**login, **options}, bench.directory / "result")
 
     def put(keys: Iterable[int]) -> None:
-        publish(bench, (f"$KV.users.user.{key}" for key in keys), rng.getrandbits(32))
+        bulk.publish(server, (f"$KV.users.user.{key}" for key in keys))
 
+    measure([sys.executable, "-c", _COMPILE], bench.directory / "result")
     for config in (EVENTS, BUCKET):
         oracle.ask(server, f"STREAM.CREATE.{config['name']}", config)
-    publish(bench, (f"events.type{number % 10}" for number in range(size)), 0)
+    bulk.publish(server, (f"events.type{number % 10}" for number in range(size)))
     module("stream_backup", stream="EVENTS", path=events)
     put([*range(size), *rng.sample(range(size), size // 4)])
     module("stream_backup", stream="KV_users", path=bucket)
@@ -100,7 +82,8 @@ def operations(bench: Bench, size: int) -> list[Operation]:
     def restored(path: str, changed: tuple[int, ...] = ()) -> None:
         empty()
         module("stream_restore", path=path)
-        put(changed)
+        if changed:
+            put(changed)
 
     def restore(title: str, goal: float, path: str, left: int, prepare: Any = empty, **options: Any) -> Operation:
         stream = "EVENTS" if path == events else "KV_users"
@@ -145,6 +128,10 @@ def rows(bench: Bench, count: int, size: int, form: str) -> Iterator[Row]:
     for stream in ("EVENTS", "KV_users"):
         path = str(bench.directory / stream)
         # The CLI cannot validate V1.
-        cli = functools.partial(bench.cli, "backup", "validate", path) if form == "V2" else functools.partial(plain, stream)
+        cli = (
+            functools.partial(bench.cli, "backup", "validate", path)
+            if form == "V2"
+            else functools.partial(plain, stream)
+        )
         verify = functools.partial(measure_module, "backup_info", {"path": path, "verify": "full"}, log)
         yield Row(f"{form}, {size:,}: {stream}, full verification", "wall ≥ 1", *rounds(count, cli, verify), None)

@@ -184,6 +184,7 @@ ci:
   - integration/restore/test_interop.py
   # These need git, or libraries that `make test` does not install.
   - integration/connection/test_connect_errors.py::test_addresses
+  - unit/archive/test_batches.py
   - unit/archive/test_highway.py
   - unit/archive/test_written_v1.py
   - unit/report/test_types.py

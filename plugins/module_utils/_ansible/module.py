@@ -21,6 +21,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from .._base.accelerators import recommended
 from .._base.arguments import Arguments, read_options
 from .._base.changes import tracker
 from .._base.files import FileError, why
@@ -43,6 +44,7 @@ _HIDDEN = ("password", "token", "user_jwt", "user_seed")
 #: A shorter run gets no hint about its speed. In seconds.
 _LONG = 10.0
 _FASTER = "google-crc32c"
+_GAINS = {_FASTER: "faster checksums", "numba": "faster verification and restores", "cramjam": "smaller backups"}
 _PLACE = "/opt/natsops"
 
 
@@ -330,16 +332,17 @@ def _in_address(params: t.Mapping[str, t.Any]) -> bool:
 # Libraries that are missing in the interpreter that runs the module: which one, where, and the command for it.
 
 
-def _install(package: str) -> str:
+def _install(*packages: str) -> str:
+    it, optional = "them" if len(packages) > 1 else "it", [one for one in _GAINS if one in (_FASTER, *packages)]
     managed = os.path.exists(os.path.join(sysconfig.get_path("stdlib"), "EXTERNALLY-MANAGED"))
     if managed and sys.prefix == sys.base_prefix:
         # pip refuses to change the Python of such a system.
         return (
-            f"Install it in a virtual environment: {sys.executable} -m venv {_PLACE} && {_PLACE}/bin/pip install "
-            f"'nats-py[nkeys]' {_FASTER}. Then set ansible_python_interpreter to {_PLACE}/bin/python."
+            f"Install {it} in a virtual environment: {sys.executable} -m venv {_PLACE} && {_PLACE}/bin/pip install "
+            f"'nats-py[nkeys]' {' '.join(optional)}. Then set ansible_python_interpreter to {_PLACE}/bin/python."
         )
-    command = f"{sys.executable} -m pip install '{package}'"
-    return f"Install it: {command}. Alternatively, set ansible_python_interpreter to a Python that has it."
+    command = f"{sys.executable} -m pip install {' '.join(map(repr, packages))}"
+    return f"Install {it}: {command}. Alternatively, set ansible_python_interpreter to a Python that has {it}."
 
 
 def missing_library(library: str) -> str:
@@ -352,12 +355,14 @@ def missing_library(library: str) -> str:
 
 
 def slow_checksum_warning(seconds: float) -> str:
-    """A hint if a long run computed its checksums in plain Python; else empty."""
+    """A hint if an optional library would have helped a long run; else empty."""
     checksums = sys.modules.get(f"{__package__.rpartition('.')[0]}._snapshot.codec.crc32c")
-    if seconds < _LONG or getattr(checksums, "ENGINE", _FASTER) == _FASTER:
+    names = [_FASTER] * (getattr(checksums, "ENGINE", _FASTER) != _FASTER) + recommended()
+    if seconds < _LONG or not names:
         return ""
-    text = f"Checksums were slow because {_FASTER} is not installed for {sys.executable}. {_install(_FASTER)}"
-    return Note("slow_checksums", text)
+    gains = " and ".join(f"{name} ({_GAINS[name]})" for name in names)
+    text = f"This run would be more efficient with {gains}, which {sys.executable} cannot load."
+    return Note("slow_checksums", f"{text} {_install(*names)}")
 
 
 # ------------------------------------------------------------

@@ -34,9 +34,9 @@ from .._repository.results import StreamResult
 from .._snapshot.check.file import check_file
 from .._snapshot.check.quick import settle_end
 from .._snapshot.ranges import Ranges
+from .._snapshot.reader import open_snapshot
 from .._snapshot.report import SnapshotReport
 from .._snapshot.states import time_ns
-from .._snapshot.v2.reader import read_entries
 from .options import BackupOptions, Transfer
 from .positions import early_edits, hold_positions
 from .preflight import Source, read_sources, server_of, stored_config
@@ -299,7 +299,7 @@ def counted_if_short(
         return report
     if not _kept_all(config, state, after):
         return report
-    messages = sum(1 for entry, _order in read_entries(data, headers=False, payloads=False) if entry.sequence)
+    messages = sum(map(len, open_snapshot(data, known=state.bytes).batches()))
     return dataclasses.replace(report, complete=True, messages=messages)
 
 
@@ -333,7 +333,6 @@ def _missing(state: StreamState, after: StreamState, fewer: int, data: str) -> t
     """The sequences that are in the stream and not in the archive; empty if they are not certain."""
     first, last = state.first_seq, state.last_seq
     deleted = {int(sequence) for sequence in after.deleted or ()}
-    entries = read_entries(data, headers=False, payloads=False)
-    sequences = (entry.sequence for entry, _order in entries if entry.sequence)
+    sequences = (one for batch in open_snapshot(data, known=state.bytes).batches() for one in batch.sequences)
     found = suspect.missing_sequences(sequences, first, last, deleted, _MOST_LOOKED_AT)
     return suspect.as_ranges(found) if found is not None and len(found) == fewer else ()

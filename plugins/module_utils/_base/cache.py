@@ -15,9 +15,9 @@ import secrets
 import stat
 import time
 
-from .files import SIDE_FILE, FileError, make_directories, read_bytes, replace_file, write_new
+from .files import SIDE_FILE, FileError, read_bytes, replace_file, write_new
 from .homes import last_resort, usable_home
-from .lookup import entries, exists
+from .lookup import exists
 
 _IN_HOME = ".cache/natsops"
 #: Older results go after so many seconds, or if all results together have more bytes.
@@ -66,38 +66,23 @@ def _required_directory() -> str:
     return directory
 
 
-def cached_source(name: str, source: bytes) -> str:
-    """Return the path of a file with this source, in a directory of its own in the cache. Raises OSError.
+def _code_path(key: bytes) -> str:
+    return os.path.join(_required_directory(), f"kernels-{hashlib.sha256(key).hexdigest()[:32]}.bin")
 
-    numba keeps machine code beside that file, and would run it even if it is damaged. So code that differs from its
-    recorded checksum is removed here.
-    """
-    directory = os.path.join(_required_directory(), f"{name}-{hashlib.sha256(source).hexdigest()[:32]}")
-    path = os.path.join(directory, "source.py")
-    make_directories(directory)
-    if not exists(path):
-        replace_file(path, source)
+
+def cached_code(key: bytes) -> bytes:
+    """Return the machine code for a key; empty if it is missing or damaged, or if the cache is not safe."""
     with contextlib.suppress(OSError):
-        if read_bytes(f"{path}.sha256", SIDE_FILE) == _checksum(path):
-            return path
-    for file in _code_files(path):
-        os.unlink(file)
-    return path
+        content = read_bytes(_code_path(key), SIDE_FILE)
+        if hashlib.sha256(content[32:]).digest() == content[:32]:
+            return content[32:]
+    return b""
 
 
-def record_checksum(path: str) -> None:
-    """Record the checksum of the machine code that numba has just written for a cached source, if possible."""
+def keep_code(key: bytes, code: bytes) -> None:
+    """Store machine code with its checksum, if possible."""
     with contextlib.suppress(OSError):
-        replace_file(f"{path}.sha256", _checksum(path))
-
-
-def _code_files(path: str) -> list[str]:
-    found = entries(os.path.join(os.path.dirname(path), "__pycache__"))
-    return [entry.path for entry in found if entry.name.endswith((".nbc", ".nbi"))]
-
-
-def _checksum(path: str) -> bytes:
-    return hashlib.sha256(b"".join(read_bytes(file, SIDE_FILE) for file in _code_files(path))).hexdigest().encode()
+        replace_file(_code_path(key), hashlib.sha256(code).digest() + code)
 
 
 def keep_result(content: bytes) -> str:

@@ -15,6 +15,7 @@ import os
 import selectors
 import signal
 import subprocess
+import sys
 import threading
 import time
 import typing as t
@@ -35,6 +36,14 @@ def start(
     kept = {name: value for name, value in (env or os.environ).items() if name != "GPG_TTY"}
     silent = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
     return subprocess.Popen(command, env=kept, start_new_session=True, **{**silent, **options})
+
+
+def python(code: str, *arguments: str) -> tuple[list[str], dict[str, str]]:
+    """The command and the environment for Python code that imports what this process can."""
+    path = os.pathsep.join(entry for entry in sys.path if entry)
+    # With -c, Python searches the working directory first, where other users may be able to write.
+    guarded = f"import sys; sys.path[:] = filter(None, sys.path); {code}"
+    return [sys.executable, "-c", guarded, *arguments], {**os.environ, "PYTHONPATH": path}
 
 
 def kill(process: subprocess.Popen[t.Any]) -> None:
@@ -93,12 +102,14 @@ def lines(process: subprocess.Popen[bytes], seconds: float) -> t.Iterator[bytes]
         end = time.monotonic() + seconds
 
 
-def run(command: t.Sequence[str], seconds: float, most: int, *, errors: bool = False) -> tuple[int, bytes]:
+def run(
+    command: t.Sequence[str], seconds: float, most: int, *, errors: bool = False, env: t.Mapping[str, str] | None = None
+) -> tuple[int, bytes]:
     """Run a program, and return its exit code and output. Raises OSError, and TimeoutError after `seconds`.
 
     It is killed when it has printed more than `most` bytes. `errors`: the output includes its standard error.
     """
-    process = start(command, stderr=subprocess.STDOUT if errors else subprocess.DEVNULL)
+    process = start(command, env, stderr=subprocess.STDOUT if errors else subprocess.DEVNULL)
     end, printed = time.monotonic() + seconds, b""
     with process:
         try:

@@ -49,6 +49,16 @@ def matches(subject: str, pattern: str) -> bool:
     return len(tokens) == len(wanted) and all(two in ("*", one) for one, two in zip(tokens, wanted))
 
 
+def matching(subjects: set[bytes], pattern: str) -> set[bytes]:
+    """`matches` for many subjects at once."""
+    *tokens, last = (encoded := pattern.encode("utf-8", "surrogateescape")).split(b".")
+    if b"*" not in tokens and last not in (b"*", b">"):
+        return subjects & {encoded}
+    parts = [b"[^.]*" if token == b"*" else re.escape(token) for token in (*tokens, last)]
+    regex = rb"\.".join((*parts[:-1], b".*" if last == b">" else parts[-1]))
+    return set(filter(re.compile(regex, re.DOTALL).fullmatch, subjects))
+
+
 def covers(wide: str, narrow: str) -> bool:
     """Return whether every subject that matches `narrow` also matches `wide`."""
     mine, theirs = wide.split("."), narrow.split(".")

@@ -19,6 +19,7 @@ from .._nats.errors import NatsError
 from .._nats.model import Json, StreamState
 from .._repository.checks.backup import Backup
 from .._repository.expiry import Expiry
+from .._snapshot.batch import messages_of
 from .._snapshot.removal import Rules
 from .verify.missing import Content
 
@@ -42,7 +43,7 @@ async def expiry_of(backup: Backup, config: Json, clock_offset: int) -> Expiry:
 def _counted(found: Expiry, backup: Backup, stop: t.Callable[[], bool]) -> Expiry:
     rules, now = Rules.of(found.config), found.now
     messages, expired, last, unlimited = 0, 0, (0, 0), False
-    for one in itertools.takewhile(lambda _one: not stop(), Content(backup, stop).messages()):
+    for one in itertools.takewhile(lambda _one: not stop(), messages_of(Content(backup, stop).batches(), False)):
         lifetime = rules.lifetime(one)
         messages += 1
         expired += bool(lifetime) and one.time_ns + lifetime <= now

@@ -22,7 +22,9 @@ from .._repository.checks.backup import Backup
 from .._repository.checks.compare import keeps_position
 from .._repository.errors import RestoreError
 from .._repository.manifest import source_key
+from .._snapshot.batch import Batch
 from .._snapshot.rewrite.selection import Selection
+from .._snapshot.v2.scanner import as_entries, batch_of
 
 if t.TYPE_CHECKING:
     from .._snapshot.reader import Consumer, Snapshot
@@ -37,6 +39,7 @@ _WITH_SUBJECT = re.compile(
     rb"(\r\nNats-(?:Schedule-Target|Schedule-Source|Scheduler|Expected-Last-Subject-Sequence-Subject): ?)([^\r]*)"
 )
 _SOURCE = re.compile(rb"(\r\nNats-Stream-Source: ?)([^ \r]+) (\d+) ([^ \r]+) ([^ \r]+)")
+_EDITED_HEADERS = (b"Nats-Schedule", b"Nats-Expected-Last-Subject-Sequence-Subject", b"Nats-Stream-Source")
 # A message takes at least so many bytes less in memory than in a file.
 _LESS_IN_MEMORY = 14
 
@@ -144,13 +147,23 @@ class Renaming:
         """The snapshot, with its messages and consumers."""
         keys = {old.encode(): new.encode() for old, new in self.source_keys().items()}
 
-        def edit(message: Message) -> Message:
+        def renamed(message: Message) -> Message:
             subject, header, payload = self.subject(message.subject), message.header, message.payload or b""
             if b"\r\nNats-" in header:
                 header = self._header(header, keys)
             if subject.startswith(f"$O.{self.new}.M."):
                 payload = self._object(payload)
             return message._replace(subject=subject, header=header, payload_size=len(payload), payload=payload)
+
+        old, new = (f"{self._root}.{name}.".encode() for name in (self.old, self.new))
+
+        def edit(batch: Batch) -> Batch:
+            plain = old + b"C." if self.kind == "OBJ_" else old
+            # The smallest and the largest subject have a prefix only if all have it.
+            usual = min(batch.subjects).startswith(plain) and max(batch.subjects).startswith(plain)
+            if usual and not batch.may_have_header(*_EDITED_HEADERS):
+                return as_entries(batch, 0, old, new)
+            return batch_of(map(renamed, batch.messages()), batch.engine)
 
         return dataclasses.replace(snapshot, consumers=self.consumers(snapshot.consumers), edit=edit)
 

@@ -44,8 +44,6 @@ if t.TYPE_CHECKING:
     from .._snapshot.rewrite.selection import Selection
 
 _HEADROOM = 16 * 1024 * 1024
-# With more subjects, an index can be too large to be read. The server then gets the snapshot as it is.
-_MOST_SUBJECTS = 250_000
 
 
 def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
@@ -109,7 +107,7 @@ def _index_version(backup: Backup) -> int:
 
 
 def _has_early_index(backup: Backup) -> bool:
-    if backup.derived or backup.state.num_subjects > _MOST_SUBJECTS:
+    if backup.derived:
         return False
     if backup.report is not None:
         return backup.report.early_index

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import typing as t
 
 from .._base.text import count
@@ -17,7 +18,7 @@ from .._repository.checks.records import last_check, why_suspect
 from .._repository.checks.suspect import Suspicion
 from .._repository.manifest import ConsumerRecord
 from .._restore.verify.counts import held_sequences
-from .._snapshot.check.fingerprint import Fields, Fingerprint, fields, parts, retrace
+from .._snapshot.check.fingerprint import Fields, compare_decoded, fields, retrace
 from .._snapshot.ranges import Ranges
 from .._snapshot.reader import open_snapshot
 from .readback import Readback, Stored
@@ -45,7 +46,6 @@ class Reading:
 def read_and_compare(
     backup: Backup,
     data: str,
-    fingerprint: Fingerprint,
     readback: Readback,
     info: StreamInfo,
     stop: t.Callable[[], bool],
@@ -54,31 +54,19 @@ def read_and_compare(
 
     Raises NatsError and FormatError.
     """
+    snapshot = functools.cache(lambda: open_snapshot(data, known=backup.known_bytes))
     if backup.format == "V2":
         same, messages, size = retrace(data, readback.messages(info.config, info.state), backup.known_bytes)
     else:
-        same, messages, size = _folded(fingerprint, readback, info, stop)
+        same, messages, size = compare_decoded(snapshot(), readback.messages(info.config, info.state), stop)
     if same:
         return Reading(messages, size)
     # Something differs. Read everything again, and compare each message, which is slower.
-    snapshot = open_snapshot(data, known=backup.known_bytes)
     found = _Differences(held_sequences(info.state))
     stored = found.counted(readback.messages(info.config, info.state))
-    for ours, theirs in _merge(fields(snapshot, stop), stored, lambda message: message[0]):
+    for ours, theirs in _merge(fields(snapshot(), stop), stored, lambda message: message[0]):
         found.compare(ours, theirs)
     return Reading(found.messages, found.size, tuple(found.named), found.count, found.gone)
-
-
-def _folded(
-    fingerprint: Fingerprint, readback: Readback, info: StreamInfo, stop: t.Callable[[], bool]
-) -> tuple[bool, int, int]:
-    same, messages, size = True, 0, 0
-    restored = parts(readback.messages(info.config, info.state))
-    for one, other in _merge(fingerprint.parts(stop), restored, lambda part: part.number):
-        same = same and one == other
-        if other is not None:
-            messages, size = messages + other.messages, size + other.size
-    return same, messages, size
 
 
 T = t.TypeVar("T")

@@ -41,7 +41,6 @@ from .._restore.preflight.consumers import with_fitting_replicas
 from .._restore.run import Run
 from .._restore.safety_backup import ReplacedStream
 from .._restore.verify.missing import compare_messages, with_deleted
-from .._snapshot.check.fingerprint import WORTH_A_PROCESS, Fingerprint
 from .._snapshot.errors import FormatError
 from .compare import NAMED, Reading, consumer_differences, doubts, read_and_compare
 from .readback import Readback, Wire
@@ -147,11 +146,8 @@ class DrillRun:
                     whole = await stack.enter_async_context(whole_backup(backup, moment, self._options.parent))
                 descriptor = stack.enter_context(open_data(whole))
                 data = lasting_path(descriptor, whole.data)
-                apart = whole.format == "V1" and whole.size >= WORTH_A_PROCESS
-                fingerprint = Fingerprint(data, process=apart, known=whole.known_bytes)
-                stack.callback(fingerprint.close)
                 merged = dataclasses.replace(drill, backup=whole)
-                done = await self._restore(merged, data, fingerprint, session, server, seconds)
+                done = await self._restore(merged, data, session, server, seconds)
                 return dataclasses.replace(done, backup=backup)
         except (NatsError, FormatError, OSError) as exc:
             reason = str(exc)
@@ -167,7 +163,6 @@ class DrillRun:
         self,
         drill: Drill,
         data: str,
-        fingerprint: Fingerprint,
         session: Session,
         server: LocalServer,
         seconds: dict[str, float],
@@ -196,7 +191,7 @@ class DrillRun:
             listing = await wait_for_consumers(js, info.name, [record.name for record in records], _PATIENCE)
             differences = consumer_differences(backup, records, listing.items, info.state)
             with _timed(seconds, "read"):
-                reading = await self._read(backup, data, fingerprint, server, info)
+                reading = await self._read(backup, data, server, info)
             if reading.gone:
                 differences += (await compare_messages(js, backup, info, restored=True)).everything
             differences += await self._accepted(js, wanted_config(backup, options), backup)
@@ -215,9 +210,7 @@ class DrillRun:
             notes=result.warnings,
         )
 
-    async def _read(
-        self, backup: Backup, data: str, fingerprint: Fingerprint, server: LocalServer, info: t.Any
-    ) -> Reading:
+    async def _read(self, backup: Backup, data: str, server: LocalServer, info: t.Any) -> Reading:
         login = server.connection(ACCOUNT)
         # The file is smaller than the messages in it.
         scale = backup.size / max(backup.known_bytes, 1)
@@ -230,13 +223,12 @@ class DrillRun:
             wire = Wire(server.port, login["user"], login["password"], timeout, moved)
             with contextlib.closing(wire):
                 readback = Readback(wire)
-                return read_and_compare(backup, data, fingerprint, readback, info, stop)
+                return read_and_compare(backup, data, readback, info, stop)
 
         try:
             return await in_thread(work)
         except asyncio.CancelledError:
-            # Closing both ends makes the thread stop.
-            fingerprint.close()
+            # The thread may be waiting for the server.
             server.close()
             raise
 

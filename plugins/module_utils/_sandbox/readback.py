@@ -22,6 +22,11 @@ from .._nats.subjects import require_sendable
 
 _VISITED = re.compile(rb"Nats-Last-Stream: *(\d+)")
 _STALLED = re.compile(rb"Nats-Consumer-Stalled: *(\S+)")
+# Groups: subject, sequence, time, pending messages, size of the headers, total size. See `_delivered` for the reply.
+_DELIVERY = re.compile(
+    rb"H?MSG ([^ ]+) \d+ \$JS\.ACK\.(?:[^. ]+\.[^. ]+\.)??[^. ]+\.natsops_\w+"
+    rb"\.\d+\.(\d+)\.\d+\.(\d+)\.(\d+)[^ ]* (?:(\d+) )??(\d+)\r\n"
+).match
 _WINDOW = 256
 _BYTES = 8 * 1024 * 1024
 _NOT_FOUND = 10037
@@ -92,9 +97,14 @@ class Readback:
         """Return messages up to the sequence `end`. Messages that the server cannot read are skipped."""
         receive, last, idle, pending = self._wire.receive, 0, 0, 1
         own = inbox.encode()
-        early, self._early = iter(self._early), []
+        early, self._early = self._early[::-1], []
         while pending and last < end:
-            subject, reply, header, payload = frame = next(early, None) or receive()
+            buffered, left = ([], 0) if early else self._wire.deliveries(last)
+            if buffered:
+                last, pending, idle = buffered[-1].sequence, left, 0
+                yield from buffered
+                continue
+            subject, reply, header, payload = frame = early.pop() if early else receive()
             if not reply.startswith(b"$JS.ACK."):
                 if subject == own:
                     idle += 1
@@ -296,6 +306,24 @@ class Wire:
                 self._send(b"PONG")
             elif line.startswith(b"-ERR"):
                 raise NatsError(f"The temporary nats-server returned an error: {line[5:85].decode(errors='replace')}.")
+
+    def deliveries(self, last: int) -> tuple[list[Stored], int]:
+        """Take the complete deliveries in the buffer whose sequences rise from `last`, which is faster than `receive`.
+
+        Also returns how many messages are pending after them.
+        """
+        data, pos, pending, taken = self._reader.peek(), 0, b"0", []
+        while found := _DELIVERY(data, pos):
+            subject, number, time_ns, left, header, size = found.groups()
+            start, sequence = found.end(), int(number)
+            body, end = start + int(header) if header else start, start + int(size)
+            if end + len(_END) > len(data) or sequence <= last:
+                break
+            # Stored() would run Python code for each.
+            taken.append(tuple.__new__(Stored, (sequence, int(time_ns), subject, data[start:body], data[body:end])))
+            pos, last, pending = end + len(_END), sequence, left
+        self._reader.read(pos)
+        return taken, int(pending)
 
     def _frame(self, words: list[bytes]) -> Frame:
         head = 0

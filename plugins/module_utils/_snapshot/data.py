@@ -28,8 +28,8 @@ MOST_CONSUMER = 16 * MIB
 MOST_STATE = 64 * 1024
 #: Maximum number of headers in a tar. A message block of 8 MiB has one, a consumer three.
 MOST_MEMBERS = 200_000
-#: Maximum number of subjects in the index of a V1 snapshot. A larger index is ignored.
-MOST_SUBJECTS = 2_000_000
+#: Maximum size of a V1 index without its subjects. A larger index is ignored.
+MOST_INDEX = 32 * MIB
 #: Maximum number of deleted messages that are kept in memory without an index.
 MOST_TOMBSTONES = 1_000_000
 #: Maximum size of a message block, stored and decompressed. Servers write 8 MiB, or one message.

@@ -33,10 +33,11 @@ class Ranges:
     A range takes 16 bytes.
     """
 
-    __slots__ = ("_firsts", "_lasts")
+    __slots__ = ("_count", "_firsts", "_lasts")
 
     def __init__(self, pairs: Iterable[tuple[int, int]] = ()) -> None:
         self._firsts, self._lasts = array("Q"), array("Q")
+        self._count = 0
         for first, last in pairs:
             self._firsts.append(first)
             self._lasts.append(last)
@@ -101,7 +102,8 @@ class Ranges:
     @property
     def count(self) -> int:
         """The number of sequences."""
-        return sum(self._lasts) - sum(self._firsts) + len(self._firsts)
+        self._count = self._count or sum(self._lasts) - sum(self._firsts) + len(self._firsts)
+        return self._count
 
     @property
     def runs(self) -> int:

@@ -11,19 +11,21 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .._nats.model import StreamState
-from .codec.s2 import Decode, Path, Stop, decode_frame, frames_of
-from .data import MOST_CONFIG, Allowance, Metadata, allowance, too_large
+from .batch import Batch, messages_of
+from .check.engine import Engine, cached, choose
+from .codec.s2 import Path, Stop, frames_of
+from .data import MOST_CONFIG, Allowance, Metadata, allowance, size_of, too_large
 from .errors import FormatError
-from .v1.blocks import block_number, live, parsed, without_index
-from .v1.index import StreamIndex, decode_blocks, decode_early
-from .v1.reader import BLOCK_INDEX, OWNER, TarWalker, decode_consumer_positions, decode_index, decode_json
+from .v1.blocks import Block, block_number, only_messages, read_blocks, without_index
+from .v1.index import IndexReader, StreamIndex, decode_early
+from .v1.reader import BLOCK_INDEX, INDEX, OWNER, TarWalker, decode_consumer_positions, decode_json
 from .v1.rebuild import rebuilt
-from .v2.reader import MAGIC, Message, read_entries, subject_text, walk
+from .v2.reader import MAGIC, Message
+from .v2.scanner import SnapshotScanner
 
 _MOST_META = 32 * 1024 * 1024
 # Maximum memory for each byte of a consumer's positions, with one object for each message.
 _POSITION_COST = 120
-_INDEX = "msgs/index.db"
 
 
 @dataclass(frozen=True)
@@ -55,8 +57,8 @@ class Snapshot:
     - knows_deleted: False if messages can return that the stream had deleted, because a server's index is missing.
     - least: the stream certainly reached this sequence at the wanted moment. least_ns: when it did.
     - rebuilt: index and state follow from the messages, because the server's index is older than they are.
-    - decode: decodes the blocks with its messages.
-    - edit: changes each message that is read. Then none of its blocks can be copied.
+    - signed_as: V1 only, the stream name in the checksums of its records.
+    - edit: changes each batch that is read. Then no block can be copied unread.
     """
 
     path: Path
@@ -70,30 +72,53 @@ class Snapshot:
     knows_deleted: bool = True
     least: int = 0
     least_ns: int = 0
-    decode: Decode = decode_frame
-    edit: Callable[[Message], Message] | None = None
+    edit: Callable[[Batch], Batch] | None = None
     rebuilt: bool = False
+    signed_as: str = ""
 
     @property
     def end_for_consumers(self) -> int:
         """The last sequence of the stream when the states of its consumers were taken."""
         return self.state.last_seq
 
-    def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
-        """Return every message by rising sequence.
+    @property
+    def engine(self) -> Engine:
+        """The engine for reading all messages."""
+        return choose(max(self.known, size_of(self.path)))
+
+    def batches(self, stop: Stop = None) -> Iterator[Batch]:
+        """Return every message by rising sequence. No batch is empty. Raises FormatError for damage, and OSError.
 
         stop is called now and then; if it returns True, the walk ends early.
-
-        Without payloads, the payloads of V2 are None. Raises FormatError for damage, and OSError.
         """
-        return map(self.edit, self._stored(True, stop)) if self.edit else self._stored(payloads, stop)
+        return map(self.edit, self._stored(stop)) if self.edit else self._stored(stop)
 
-    def _stored(self, payloads: bool, stop: Stop) -> Iterator[Message]:
+    def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
+        """The same one by one, which is much slower. Without payloads, these are None."""
+        return messages_of(self.batches(stop), payloads)
+
+    def _stored(self, stop: Stop) -> Iterator[Batch]:
         if self.format == "V2":
-            return walk(
-                self.path, payloads=payloads, stop=stop, allowed=allowance(self.path, self.known), decode=self.decode
-            )
-        return _v1_messages(self, stop)
+            yield from SnapshotScanner(self.engine).read(self.path, stop, allowance(self.path, self.known))
+            return
+        last = 0
+        for block in read_blocks(self.path, stop, self.known):
+            for batch in self.live_in(block):
+                if batch.first <= last:
+                    message = f"sequence {batch.first} is out of order after {last}"
+                    raise FormatError("v1_sequence", message, f"member {block.name}")
+                last = batch.last
+                yield batch
+
+    def live_in(self, block: Block) -> Iterator[Batch]:
+        """The messages of a V1 block that are part of the stream, by the index, or else by the tombstones."""
+        for batch in map(only_messages, block.records(self.signed_as)):
+            if self.index is not None:
+                batch = self.index.of(block.number).live(batch, self.index.first_seq)
+            elif self.tombstones:
+                batch = batch.where(one not in self.tombstones for one in batch.sequences)
+            if batch:
+                yield batch
 
 
 def open_snapshot(path: Path, stop: Stop = None, known: int = 0) -> Snapshot:
@@ -101,46 +126,49 @@ def open_snapshot(path: Path, stop: Stop = None, known: int = 0) -> Snapshot:
 
     Raises FormatError for damage, and OSError.
     """
-    head = b""
+    # Only a few blocks are decoded, so this is never worth compiling.
+    engine, head = cached(max(known, size_of(path))), b""
     for frame in frames_of(path, stop):
-        head += decode_frame(frame)
+        head += engine.decode(frame)
         if len(head) >= len(MAGIC):
             break
-    return _open_v2(path, known) if head.startswith(MAGIC) else _open_v1(path, stop, known)
+    return _open_v2(path, known, engine) if head.startswith(MAGIC) else _open_v1(path, stop, known, engine)
 
 
-def _open_v2(path: Path, known: int) -> Snapshot:
-    consumers: list[Consumer] = []
-    state: dict[str, Any] = {}
-    for entry, order in read_entries(path, payloads=False, allowed=allowance(path, known)):
-        state = order.state or state
-        if entry.sequence or entry.is_end:
-            for one, content in zip(order.consumers, order.contents):
-                if (one.state or {}).get("num_ack_pending") is None:
-                    raise too_large(f"the state of consumer {one.name[:200]!r} is too large", entry.place)
-                consumers.append(Consumer(one.name, content["config"], content["state"]))
+def _open_v2(path: Path, known: int, engine: Engine) -> Snapshot:
+    scanner = SnapshotScanner(engine, whole=True)
+    order, consumers = scanner.order, []
+    for frame in frames_of(path, None, allowance(path, known)):
+        if next(scanner.batches(frame), None) or order.end is not None:
             break
-    return Snapshot(path, "V2", StreamState(state), tuple(consumers), known=known)
+    else:
+        scanner.finish()
+    for one, content in zip(order.consumers, order.contents):
+        if (one.state or {}).get("num_ack_pending") is None:
+            raise too_large(f"the state of consumer {one.name[:200]!r} is too large", scanner.place())
+        consumers.append(Consumer(one.name, content["config"], content["state"]))
+    return Snapshot(path, "V2", StreamState(order.state or {}), tuple(consumers), known=known)
 
 
-def _open_v1(path: Path, stop: Stop, known: int) -> Snapshot:
+def _open_v1(path: Path, stop: Stop, known: int, engine: Engine) -> Snapshot:
     found: dict[str, bytes] = {}
     held = Allowance(_MOST_META)
 
     def wants(name: str, size: int) -> int:
-        wanted = name in ("meta.inf", _INDEX) or (name.startswith("obs/") and name.endswith(("/meta.inf", "/o.dat")))
+        wanted = name == "meta.inf" or (name.startswith("obs/") and name.endswith(("/meta.inf", "/o.dat")))
         wanted = wanted or bool(BLOCK_INDEX.fullmatch(name))
-        if wanted and name != _INDEX:
+        if wanted:
             held.take(size + len(name), f"member {name[:200]}")
         return min(size, _MOST_META) if wanted else 0
 
-    walker, ours, early, time_ns = TarWalker(wants), False, False, 0
+    reader = IndexReader(engine)
+    walker, ours, early, time_ns = TarWalker(wants, reader.feed), False, False, 0
     for frame in frames_of(path, stop, allowance(path, known)):
-        for member in walker.feed(frame.raw_length, lambda frame=frame: decode_frame(frame)):  # type: ignore[misc]
-            if wants(member.name, member.size):
+        for member in walker.feed(frame.raw_length, lambda frame=frame: engine.decode(frame)):  # type: ignore[misc]
+            if member.head or member.name == INDEX:
                 found[member.name] = member.head
             ours, time_ns = member.owner == OWNER, time_ns or member.mtime_ns
-            early = early or (_INDEX in found and block_number(member.name) is not None)
+            early = early or (INDEX in found and block_number(member.name) is not None)
     walker.finish()
     try:
         config = decode_json(found["meta.inf"], MOST_CONFIG) if "meta.inf" in found else None
@@ -152,18 +180,28 @@ def _open_v1(path: Path, stop: Stop, known: int) -> Snapshot:
     tombstones: frozenset[int] = frozenset()
     try:
         if early or of_blocks:
-            older = decode_early(found.get(_INDEX, b""), of_blocks)
+            older = decode_early(reader, of_blocks)
             index, state = rebuilt(path, older, config or {}, time_ns, stop, known)
         else:
-            index, state = decode_blocks(found.get(_INDEX, b"")), decode_index(found[_INDEX])
-    except (KeyError, ValueError):
+            index, state = reader.finish()
+    except ValueError:
         tombstones, counted = without_index(path, stop, known)
         state = counted if ours else {}
     consumers = tuple(_v1_consumers(found))
     state = {**state, "consumer_count": len(consumers)}
     knows_deleted, anew = index is not None or ours, index is not None and (early or bool(of_blocks))
     return Snapshot(
-        path, "V1", StreamState(state), consumers, config, index, tombstones, known, knows_deleted, rebuilt=anew
+        path,
+        "V1",
+        StreamState(state),
+        consumers,
+        config,
+        index,
+        tombstones,
+        known,
+        knows_deleted,
+        rebuilt=anew,
+        signed_as=str((config or {}).get("name") or ""),
     )
 
 
@@ -181,19 +219,3 @@ def _v1_consumers(found: dict[str, bytes]) -> Iterator[Consumer]:
         except ValueError as error:
             raise FormatError("consumer_invalid", f"cannot read consumer {name!r}: {error}", member) from None
         yield Consumer(name, {key: value for key, value in config.items() if key not in ("Created", "Name")}, state)
-
-
-def _v1_messages(snapshot: Snapshot, stop: Stop) -> Iterator[Message]:
-    last = 0
-    for parser, records in parsed(snapshot.path, stop, snapshot.known, snapshot.decode):
-        block = block_number(parser.name) or 0
-        for record in records:
-            if not live(record, block, snapshot.index, snapshot.tombstones):
-                continue
-            sequence, time_ns, subject, header, payload, _size = record
-            if sequence <= last:
-                place = f"member {parser.name}"
-                raise FormatError("v1_sequence", f"sequence {sequence} is out of order after {last}", place)
-            last = sequence
-            yield Message(sequence, time_ns, subject_text(subject), header, len(payload), payload)
-        parser.tombstones.clear()

@@ -25,6 +25,11 @@ _UNITS = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10
 _IN_FILE, _IN_MEMORY, _HEADER_SIZE = 30, 16, 4
 
 
+def stored_size(messages: int, plain: int, with_headers: int, *, in_memory: bool = False) -> int:
+    """Return the bytes that a server counts for messages. plain: bytes of their subjects, headers and payloads."""
+    return plain + (_IN_MEMORY * messages if in_memory else _IN_FILE * messages + _HEADER_SIZE * with_headers)
+
+
 def header(block: bytes, name: str) -> str:
     """Return the first value of a header, or an empty text. As in servers, the case of its name matters."""
     _before, found, rest = block.partition(f"\r\n{name}:".encode())
@@ -111,7 +116,7 @@ class Rules:
     def size(self, message: Message) -> int:
         """Return the bytes that the message takes of max_bytes."""
         size = len(message.subject.encode("utf-8", "surrogateescape")) + len(message.header) + message.payload_size
-        return size + (_IN_MEMORY if self.in_memory else _IN_FILE + (_HEADER_SIZE if message.header else 0))
+        return stored_size(1, size, bool(message.header), in_memory=self.in_memory)
 
 
 #: The fields of a configuration that are limits.

@@ -82,7 +82,8 @@ def test_four_digits_cannot_be_guessed(make_server, tmp_path, how):
     visible, backup = backed_up(make_server(), tmp_path, how)
     (file,) = (one for one in backup.glob("*.s2") if not one.name.startswith(("base", "stream")))
     # The manifest has the time, the sequence and the state. Only the value is unknown.
-    message, recovery_point = read_tail(file)
+    batch, recovery_point = read_tail(file)
+    (message,) = batch.messages()
 
     def increment(value):
         writer = TailWriter(written := io.BytesIO())

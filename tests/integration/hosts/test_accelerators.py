@@ -47,7 +47,7 @@ def installed(host):
 
 def kernels_after_a_verification(host):
     host.run("systemctl", "start", "natsops-verify")
-    return {path: path.stat().st_mtime_ns for path in host.path("/var/lib/natsops").rglob("*.nbc")}
+    return {path: path.stat().st_mtime_ns for path in host.path("/var/lib/natsops").rglob("kernels-*.bin")}
 
 
 def test_an_offline_host_gets_each_accelerator_once_it_has_a_wheel(make_server, tmp_path):

@@ -17,6 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrit
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.stream_meta import StreamMeta
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1.writer import V1Writer
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.scanner import batch_of
 
 from integration import rounds
 from servers import Options, Server, oracle
@@ -91,7 +92,7 @@ def test_gaps_of_every_size(version, nats_cli, tmp_path):
     with open(tmp_path / "in" / "stream.tar.s2", "w+b") as file:
         writer = V1Writer(file, StreamMeta(config, "2025-05-05T05:05:05Z"), 10**18)
         for message in ODD:
-            writer.message(message)
+            writer.batch(batch_of([message]))
         writer.finish(ODD_STATE, ())
     with Server(Options(version=version, max_payload=8 * 1024 * 1024)) as server:
         nats_cli.run(server, "stream", "restore", tmp_path / "in")

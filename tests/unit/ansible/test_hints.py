@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import argspec, module
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import accelerators
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import crc32c
 
@@ -36,8 +37,11 @@ def test_each_value_of_a_connection_has_its_origin(monkeypatch: pytest.MonkeyPat
 
 
 def test_only_a_long_run_without_the_library_gets_a_hint(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(accelerators, "missed", {"cramjam": 1000})
     monkeypatch.setattr(crc32c, "ENGINE", "google-crc32c")
     assert module.slow_checksum_warning(60.0) == ""
     monkeypatch.setattr(crc32c, "ENGINE", "python")
     assert module.slow_checksum_warning(1.0) == ""
     assert module.slow_checksum_warning(60.0) == Mentions("google-crc32c", sys.executable, "pip install")
+    accelerators.missed.update(cramjam=1 << 30, numba=1 << 30)
+    assert module.slow_checksum_warning(60.0) == Mentions("cramjam", "numba", "pip install")

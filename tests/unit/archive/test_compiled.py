@@ -11,12 +11,11 @@ import random
 import subprocess
 import sys
 import zipfile
-from array import array
 from pathlib import PurePath
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import batch
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import (
-    compiled,
     count_messages,
     engine,
     full,
@@ -26,7 +25,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec 
     crc32c,
     kernels,
     s2,
-    signing,
     varint,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
@@ -36,6 +34,7 @@ from hypothesis import strategies as st
 from tools import checkout
 
 from . import samples, writers
+from .test_batches import INTERPRETED
 from .test_full import many
 
 
@@ -74,6 +73,13 @@ def test_blocks(fast, seed, flips):
     frames = outcome(s2.FrameParser().feed, s2.S2_IDENTIFIER + bytes(block))
     for frame in frames if isinstance(frames, list) else ():
         assert outcome(fast.decode, frame) == outcome(s2.decode_frame, frame)
+        if not flips:
+            # `decode` would hide a wrong result behind its fallback.
+            payload, out = bytes(frame.payload), fast.buffer(frame.raw_length)
+            assert not fast.run("decode_tags", payload, s2.raw_length(payload)[1], len(payload), out, len(out))
+            assert out == data[: 1 << 20]
+        if frame.raw_length < 3000:
+            assert outcome(INTERPRETED.decode, frame) == outcome(s2.decode_frame, frame)
 
 
 @settings(max_examples=400, deadline=None)
@@ -87,20 +93,20 @@ def test_entries(fast, seed, flips):
         raw[chance.randrange(start, len(raw))] ^= 1 << chance.randrange(8)
     data = bytes(raw[: chance.randrange(start, len(raw) + 1)])
     results = []
-    for scan in (fast.scan_entries, count_messages.scan_entries):
+    for one in (fast, engine.PYTHON):
         count = count_messages.Tally()
-        result = outcome(scan, data, start, 1, (1 << 64) - 1, count)
+        result = outcome(count_messages.count_entries, data, start, 1, (1 << 64) - 1, count, one)
         results.append((result, count))
     assert results[0] == results[1]
 
 
 def test_more_entries_than_a_batch(fast, monkeypatch):
-    monkeypatch.setattr(compiled, "_BATCH", 10)
+    monkeypatch.setattr(batch, "MAX_ROWS", 10)
     raw = writers.v2_raw(many(95))
     start = raw.index(b"}") + 1
     counts = count_messages.Tally(), count_messages.Tally()
-    for scan, count in zip((fast.scan_entries, count_messages.scan_entries), counts, strict=True):
-        assert scan(raw, start, 1, 1 << 40, count) == (len(raw), True)
+    for one, count in zip((fast, engine.PYTHON), counts, strict=True):
+        assert count_messages.count_entries(raw, start, 1, 1 << 40, count, one) == (len(raw), True)
     assert counts[0] == counts[1]
     assert counts[0].messages == 95
 
@@ -112,25 +118,38 @@ def test_the_checksum_without_the_library(fast, monkeypatch):
         assert fast.decode(frame) == s2.decode_frame(frame)
 
 
-def test_without_numba(monkeypatch):
-    monkeypatch.setattr(engine, "_compiled", [])
-    monkeypatch.setattr(compiled, "load", lambda: None)
+@pytest.fixture
+def attempts(monkeypatch):
+    """numba is missing. Lists for each attempt to load the kernels whether it may compile them."""
+    found = []
+    monkeypatch.setattr(engine, "_attempts", {})
+    monkeypatch.setattr(engine, "_uncompiled", [])
+    monkeypatch.setitem(engine.missed, "numba", 0)
+    monkeypatch.setattr(compiling, "load", lambda *, may_compile: found.append(may_compile))
+    return found
+
+
+def test_without_numba(attempts):
     assert engine.accelerated() is None
     assert engine.choose(1 << 40) is engine.PYTHON
+    assert (attempts, engine.missed["numba"]) == ([True, False], 1 << 40)
 
 
-def test_small_files_are_not_worth_it(monkeypatch):
-    monkeypatch.setattr(engine, "_compiled", [])
-    monkeypatch.setattr(compiled, "load", lambda: pytest.fail("nothing is compiled for a small file"))
-    assert engine.choose(1 << 20) is engine.PYTHON
+def test_small_files_are_not_worth_it(attempts):
+    assert (engine.choose(1 << 20), attempts) == (engine.PYTHON, [])
+    for expected in ([False], [False], [False, True]):
+        engine.choose(30 << 20)
+        assert attempts == expected
 
 
 LOAD = """
 import sys
 from {package}.check import engine, full
 from {package}.codec import compiling
+original, calls = compiling._compile, []
+compiling._compile = lambda: calls.append(1) or original()
 found = full.full_file(sys.argv[1], engine=engine.accelerated())
-print(found.engine, found.valid, not all(one.cache_hits for one in compiling._built))
+print(found.engine, found.valid, bool(calls))
 """
 
 
@@ -146,12 +165,8 @@ def test_machine_code_is_kept_and_never_run_if_it_is_damaged(tmp_path):
     cache = tmp_path / "cache"
     assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
     assert checked_in_a_new_process(cache) == ["numba", "True", "False"]
-    (kept,) = cache.glob("entries-*/__pycache__/*.nbc")
-    good = kept.read_bytes()
-    kept.write_bytes(good[:200] + bytes(len(good) - 200))
-    assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
-    assert kept.read_bytes()[200:] != bytes(len(good) - 200)
-    # One bit in the machine code, which numba itself would not notice.
+    (kept,) = cache.glob("kernels-*.bin")
+    # One bit in the machine code.
     flipped = bytearray(kept.read_bytes())
     flipped[flipped.index(b"\x7fELF") + 200] ^= 1
     kept.write_bytes(flipped)
@@ -189,20 +204,9 @@ def test_plain_python_checks_where_memory_may_not_become_code(tmp_path, warm):
     assert checked_in_a_new_process(tmp_path / "cache", DENY)[:2] == ["python", "True"]
 
 
-def needs_python(size):
-    return len(os.listdir()) + size
-
-
-def test_a_loop_that_needs_other_code_is_not_loaded():
-    assert compiling.compiled(needs_python, "n", kernels) is None
-
-
-def test_a_record_outside_its_block_is_not_hashed():
-    hasher = signing.compiled_hashes()
-    assert hasher is not None
-    assert hasher.hashes(bytes(40), array("q", (0, 40, 10, 0)), (1, 2, 3, 4))
-    for row in ((1, 40, 10, 0), (-1, 40, 10, 0), (0, 40, 11, 0), (0, 40, 7, 1), (0, 20, 0, 0)):
-        assert hasher.hashes(bytes(40), array("q", row), (1, 2, 3, 4)) is None
+def test_a_loop_that_needs_other_code_is_not_loaded(monkeypatch):
+    monkeypatch.setattr(compiling, "cached_code", lambda _key: b'[{}, ["numba_unknown_helper"]]\n')
+    assert compiling.load(may_compile=False) is None
 
 
 @pytest.mark.parametrize("damaged", [False, True])
@@ -249,14 +253,14 @@ def test_the_decoder_copies_nothing_from_before_its_output_or_past_it(tag):
 
 
 def test_the_count_stays_inside_entries_that_are_cut_off_or_damaged(monkeypatch):
-    monkeypatch.setattr(compiled, "address", lambda buffer: buffer)
-    uncompiled = compiled.Loops(kernels.decode_tags, kernels.entries)
-    monkeypatch.setattr(compiled, "_BATCH", 2)
+    monkeypatch.setattr(batch, "MAX_ROWS", 2)
     raw = writers.v2_raw([(1, "a", b"", b"long" * 40), (2, "b", b"NATS/1.0\r\n\r\n", b""), (5, "a", b"", b"x")])
     start = raw.index(b"}") + 1
     endless_time = raw[: start + 1] + b"\xff" * 11
     for data in (*(raw[:size] for size in range(start, len(raw) + 1)), endless_time):
         counts = count_messages.Tally(), count_messages.Tally()
-        scans = zip((uncompiled.scan_entries, count_messages.scan_entries), counts, strict=True)
-        found, plain = (outcome(scan, data, start, 1, 1 << 40, count) for scan, count in scans)
+        scans = zip((INTERPRETED, engine.PYTHON), counts, strict=True)
+        found, plain = (
+            outcome(count_messages.count_entries, data, start, 1, 1 << 40, count, one) for one, count in scans
+        )
         assert (found, counts[0]) == (plain, counts[1])

@@ -12,6 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tim
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.subjects import overlaps
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2, varint
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2 import reader as natsarc
 from hypothesis import given
 from hypothesis import strategies as st
@@ -224,14 +225,14 @@ def _dense(raw):
 @pytest.mark.parametrize("path", samples.V2, ids=samples.name)
 def test_walk_gives_what_a_client_saw(path):
     expected = samples.load(path, "expected.json")
-    messages = list(natsarc.walk(samples.data_file(path), payloads=True))
+    messages = list(open_snapshot(samples.data_file(path)).messages(payloads=True))
     assert [(m.sequence, m.subject, m.time_ns, m.header, m.payload) for m in messages] == [
         (m["seq"], m["subject"], times.parse_ns(m["time"]), base64.b64decode(m["hdrs"]), base64.b64decode(m["data"]))
         for m in expected["messages"]
     ]
-    lean: Any = list(natsarc.walk(samples.data_file(path), headers=False))
+    lean: Any = list(open_snapshot(samples.data_file(path)).messages(payloads=False))
     assert [m.payload_size for m in lean] == [len(base64.b64decode(m["data"])) for m in expected["messages"]]
-    assert not any(m.header or m.payload for m in lean)
+    assert not any(m.payload for m in lean)
 
 
 def test_walk_over_many_blocks(tmp_path):
@@ -242,18 +243,18 @@ def test_walk_over_many_blocks(tmp_path):
         s2.encode_stored(writers.v2_raw(messages), 777),
     ):
         file.write_bytes(stream)
-        found = list(natsarc.walk(file, payloads=True))
+        found = list(open_snapshot(file).messages(payloads=True))
         assert [(m.sequence, m.subject, m.header, m.payload) for m in found] == messages
     file.write_bytes(stream[:-1])
     with pytest.raises(FormatError) as caught:
-        list(natsarc.walk(file))
+        list(open_snapshot(file).messages())
     assert caught.value.error == "s2_truncated"
 
 
 def test_walk_stops(tmp_path):
     file = tmp_path / "archive"
     file.write_bytes(s2.encode_stored(writers.v2_raw(MESSAGES)))
-    assert list(natsarc.walk(file, stop=lambda: True)) == []
+    assert list(open_snapshot(file).messages(stop=lambda: True)) == []
 
 
 @pytest.mark.parametrize(

@@ -11,6 +11,7 @@ import struct
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import times
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import reader
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.engine import PYTHON
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2, varint
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1 import blocks as v1block
@@ -30,10 +31,18 @@ def record(sequence, subject=b"o.1", payload=b"data", header=b""):
     return head + subject + body + bytes(8)
 
 
-def parse(data, piece=7):
-    parser = v1block.BlockParser("msgs/1.blk")
-    found = [r for pos in range(0, len(data), piece) for r in parser.feed(data[pos : pos + piece])]
-    return [*found, *parser.finish()], parser
+def parse(data):
+    """The messages of a block, and all its records."""
+    batches = list(v1block.Block("msgs/1.blk", data, PYTHON).records())
+    messages = [one for batch in batches for one in v1block.only_messages(batch).messages()]
+    return messages, [one for batch in batches for one in v1block.records_of(batch)]
+
+
+def read_index(data):
+    found = v1index.IndexReader()
+    for pos in range(0, len(data), 7):
+        found.feed(data[pos : pos + 7])
+    return found.finish()[0]
 
 
 @pytest.mark.parametrize("path", samples.BACKUPS, ids=samples.name)
@@ -85,22 +94,22 @@ def test_records(piece, compressed):
         )
     )
     if compressed:
-        data = b"cmp\x01" + varint.write_uvarint(len(data)) + writers.compressed_stream(data[:-8], 64) + data[-8:]
-    found, parser = parse(data, piece)
-    assert [(r.sequence, r.subject, r.header, r.payload) for r in found] == [
+        data = b"cmp\x01" + varint.write_uvarint(len(data)) + writers.compressed_stream(data[:-8], piece) + data[-8:]
+    found, records = parse(data)
+    assert [(r.sequence, r.subject.encode(), r.header, r.payload) for r in found] == [
         (1, b"o.1", b"NATS/1.0\r\n\r\n", b"data"),
         (3, b"o.2", b"", b""),
         (9, b"o.1", b"", b"data"),
     ]
-    assert parser.tombstones == [1]
-    assert found[0].size == 30 + 3 + 4 + 12 + 4
+    assert [one.sequence for one in records if not one.is_message] == [2 | ERASED, 1 | TOMBSTONE, 3]
+    assert records[0].size == 30 + 3 + 4 + 12 + 4
 
 
 @pytest.mark.parametrize("length", [0, 29, 32, 33 * 1024 * 1024, (1 << 31) - 1])
 def test_a_record_of_an_impossible_length(length):
     damaged = length.to_bytes(4, "little") + record(1)[4:]
     with pytest.raises(FormatError) as caught:
-        parse(record(1) + damaged + record(2), 4096)
+        parse(record(1) + damaged + record(2))
     assert caught.value.error == "v1_record_invalid"
     assert caught.value.place == f"member msgs/1.blk, byte {len(record(1))}"
 
@@ -139,7 +148,7 @@ def test_the_whole_index(version, words, index_version):
     data += u(1) + u(7) + u(80) + u(1) + z(0) + u(2005) + z(5) + u(3) + extra
     data += sequence_set(version, 0, deleted, words)
     data += u(7) + bytes(8) + bytes(8)
-    index = v1index.decode_blocks(data)
+    index = read_index(data)
     assert index.subjects == 2
     assert [number for number in (1, 2, 3, 4, 63, 64, 2000, 2001, 2005, 2006) if index.holds(7, number)] == [
         2,
@@ -151,27 +160,27 @@ def test_the_whole_index(version, words, index_version):
     assert not index.holds(8, 4)
     for cut in range(len(data) - 8):
         with pytest.raises(ValueError, match=r"."):
-            v1index.decode_blocks(data[:cut])
+            read_index(data[:cut])
 
 
 @given(st.binary(max_size=300), st.integers(0, 5))
 def test_any_bytes_are_an_index_or_refused(data, subjects):
     for content in (data, b"\x0b\x03" + data):
         with contextlib.suppress(ValueError):
-            v1index.decode_blocks(content)
+            read_index(content)
     # Chance alone makes no index. This one has the bytes as its subjects, no block, and its two hashes.
     subject = varint.write_uvarint(len(data) + 1) + b"s" + data + b"\1\1"
     whole = writers.v1_index(first=3, last=9)[:-24] + bytes([subjects]) + subject * subjects + bytes(2 + 16)
-    index = v1index.decode_blocks(whole)
+    index = read_index(whole)
     assert (index.first_seq, index.last_seq, index.subjects, index.blocks) == (3, 9, subjects, {})
     with pytest.raises(ValueError, match=r"index .*length"):
-        v1index.decode_blocks(whole + data + b"\0")
+        read_index(whole + data + b"\0")
 
 
 @given(st.binary(max_size=300))
 def test_any_bytes_are_a_block_or_refused(data):
     with contextlib.suppress(FormatError):
-        assert len(parse(data, 50)[0]) <= len(data) // 30
+        assert len(parse(data)[0]) <= len(data) // 30
 
 
 def test_sequences_that_fall_between_blocks(tmp_path):

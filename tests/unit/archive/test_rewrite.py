@@ -17,6 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrit
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2 import writer as v2writer
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message, write_entry
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.scanner import batch_of
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -93,7 +94,7 @@ def test_heads_of_any_size(size, left, tmp_path):
     stream = {"messages": 1, "first_seq": 1, "last_seq": 1, "bytes": 34}
     with open(tmp_path / "out", "w+b") as file:
         writer = v2writer.V2Writer(file, consumers, 5)
-        writer.message(Message(1, 7, "a", b"", 3, b"abc"))
+        writer.batch(batch_of([Message(1, 7, "a", b"", 3, b"abc")]))
         writer.finish(stream, consumers if left else ())
     report = full.full_file(tmp_path / "out")
     assert report.problems == ()

@@ -91,11 +91,11 @@ def test_copied_blocks_make_the_same_archive(
     for path in tails:
         in_blocks(path, block)
     archive = open_chain(data, after, tails, until_ns=random_.choice([None, *moments]))
-    assert splice.can_splice(archive)
+    assert splice.known_state(archive)
+    assert splice.can_copy(archive, None)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(splice, "_WORTH_COPYING", 1)
         fast = written(archive, tmp_path / "fast")
-        patch.setattr(cut, "can_splice", lambda _archive: False)
+        patch.setattr(cut, "can_copy", lambda *_: False)
         assert fast == written(archive, tmp_path / "plain")
 
 

@@ -23,6 +23,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrit
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1 import writer as v1
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1.index import BlockIndex, StreamIndex
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.scanner import batch_of
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -41,7 +42,7 @@ def base(stream: Known, path: Path, size: int) -> list[list[int]]:
             if (number - 1) % size == 0:
                 writer._flush()
                 blocks.append([])
-            writer.message(message)
+            writer.batch(batch_of([message]))
             blocks[-1].append(number)
         writer.finish(stream.state, ())
     return blocks
@@ -105,19 +106,20 @@ def test_copied_blocks_make_the_same_stream(
         increment(stream, last, tails[-1])
         last = stream.last
     archive = dataclasses.replace(open_chain(data, 40, tails), index=known, tombstones=frozenset())
-    assert splice.can_splice_v1(archive, META)
+    assert splice.known_state(archive)
+    assert splice.can_copy(archive, META)
     with pytest.MonkeyPatch.context() as patch:
         frames: list[Frame] = []
-        copy = v1.V1Writer.frame
+        copy = v1.FrameWriter.frame
 
-        def noted(writer: v1.V1Writer, one: Frame) -> None:
+        def noted(writer: v1.FrameWriter, one: Frame) -> None:
             frames.append(one)
             copy(writer, one)
 
-        patch.setattr(v1.V1Writer, "frame", noted)
+        patch.setattr(v1.FrameWriter, "frame", noted)
         fast = written(archive, tmp_path / "fast")
         assert fast[1] == list(stream.messages.values())
-        patch.setattr(cut, "can_splice_v1", lambda *_: False)
+        patch.setattr(cut, "can_copy", lambda *_: False)
         assert fast == written(archive, tmp_path / "plain")
     if not share and not expired and frame < 100 and size > 5 and not any(deleted for _count, deleted in steps):
         assert frames

@@ -42,6 +42,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.rea
     Message,
     write_entry,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.scanner import batch_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.writer import V2Writer
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
@@ -91,7 +92,7 @@ def base(stream: Stream, path: Path) -> None:
     with path.open("wb") as file:
         writer = V2Writer(file, (), 1)
         for message in stream.messages.values():
-            writer.message(message)
+            writer.batch(batch_of([message]))
         writer.finish(stream.state, ())
 
 
@@ -117,7 +118,7 @@ def test_batches_are_encoded_like_single_messages(tmp_path: Path, first: int, ti
         writer = TailWriter(file)
         writer.messages(messages)
         writer.finish(Stream(last=messages[-1].sequence).moment(0, len(messages)))
-    assert list(read_tail(tmp_path / "tail"))[:-1] == messages
+    assert [one for batch in list(read_tail(tmp_path / "tail"))[:-1] for one in batch.messages()] == messages
 
 
 @pytest.mark.parametrize("pending", [3, 1000])

@@ -7,20 +7,18 @@ from __future__ import annotations
 
 import dataclasses
 import io
-import itertools
 import random
-from array import array
-from unittest.mock import Mock
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import reader
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import full, quick
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import signing
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.engine import PYTHON, accelerated
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.cut import rewrite
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.stream_meta import StreamMeta
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1.writer import V1Writer
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.scanner import batch_of
 
 from . import samples, writers
 
@@ -55,12 +53,12 @@ def whole_seconds(consumer):
 
 def test_compiled_and_plain_checksums_are_equal(monkeypatch):
     """Records of every size up to some hundred bytes, with and without headers, in several blocks."""
-    assert signing.compiled_hashes() is not None, "numba, which tests/requirements.txt asks for, is not installed"
+    assert accelerated() is not None, "numba, which tests/requirements.txt asks for, is not installed"
     monkeypatch.setattr(f"{V1Writer.__module__}.salt", bytes)
     written = []
-    for compile_after in (0, 1 << 60):
+    for engine in (accelerated(), PYTHON):
         chance = random.Random(7)
-        monkeypatch.setattr(signing.Signer.__init__, "__defaults__", (compile_after,))
+        monkeypatch.setattr(f"{V1Writer.__module__}.choose", lambda _size, engine=engine: engine)
         file = io.BytesIO()
         writer = V1Writer(file, StreamMeta({"name": "S"}), NOW)
         for sequence in range(1, 700):
@@ -68,18 +66,8 @@ def test_compiled_and_plain_checksums_are_equal(monkeypatch):
             header = chance.randbytes(chance.randrange(1, 60)) if sequence % 3 else b""
             payload = chance.randbytes(chance.randrange(300))
             gap = 1_000_000 * (sequence // 100)
-            writer.message(Message(sequence + gap, NOW, subject, header, len(payload), payload))
+            writer.batch(batch_of([Message(sequence + gap, NOW, subject, header, len(payload), payload)], engine))
         writer.finish({"last_seq": 0, "last_ts": "0001-01-01T00:00:00Z"}, ())
         written.append(file.getvalue())
     assert written[0] == written[1]
     assert len(written[0]) > 100_000
-
-
-@pytest.mark.parametrize(("seconds_per_block", "compiled_blocks"), [(0.1, 0), (2, 3)])
-def test_slow_blocks_switch_to_compiled_code_early(monkeypatch, seconds_per_block, compiled_blocks):
-    compiled, signer = Mock(), signing.Signer()
-    monkeypatch.setattr(signing, "compiled_hashes", lambda: compiled)
-    monkeypatch.setattr(signing.time, "thread_time", itertools.count(0, seconds_per_block).__next__)
-    for _block in range(5):
-        signer.sign(bytearray(40), array("q", (0, 40, 1, 0)), (1, 2, 3, 4))
-    assert compiled.sign.call_count == compiled_blocks

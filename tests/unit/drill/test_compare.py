@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import dataclasses
-import random
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -22,11 +21,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.compare
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.readback import Stored
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.fingerprint import (
-    BITS,
     Fields,
-    Fingerprint,
     fields,
-    parts,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import SnapshotConsumer
@@ -47,14 +43,9 @@ class Fake:
             yield Stored(*message)
 
 
-def compared(backup: Backup, messages: list[Fields], *, process: bool = False, **config: Any) -> Reading:
-    fingerprint = Fingerprint(backup.data, process=process)
+def compared(backup: Backup, messages: list[Fields], **config: Any) -> Reading:
     info = StreamInfo({**backup.config, **config}, backup.state, "")
-    try:
-        readback: Any = Fake(messages)
-        return read_and_compare(backup, backup.data, fingerprint, readback, info, lambda: False)
-    finally:
-        fingerprint.close()
+    return read_and_compare(backup, backup.data, Fake(messages), info, lambda: False)
 
 
 @pytest.fixture(params=["2.10.29/gaps", "2.14.9/compressed", "2.15.2/gaps", "2.15.2/compressed"])
@@ -67,9 +58,8 @@ def archived(backup: Backup) -> list[Fields]:
     return list(fields(open_snapshot(backup.data)))
 
 
-@pytest.mark.parametrize("process", [False, True])
-def test_the_same_is_the_same(backup: Backup, archived: list[Fields], process: bool) -> None:
-    found = compared(backup, archived, process=process)
+def test_the_same_is_the_same(backup: Backup, archived: list[Fields]) -> None:
+    found = compared(backup, archived)
     size = sum(len(header) + len(payload) for _seq, _time, _subject, header, payload in archived)
     assert found == Reading(len(archived), size)
     assert found.messages > 5
@@ -124,17 +114,6 @@ def test_what_the_stream_no_longer_claims_is_counted_apart(backup: Backup, archi
     state = {**backup.state, "first_seq": min(held), "messages": len(held), "deleted": deleted}
     found = compared(dataclasses.replace(backup, state=StreamState(state)), archived[3:])
     assert (found.gone, found.differences) == (2, (f"message {archived[2][0]}: not restored",))
-
-
-def test_parts_do_not_depend_on_what_is_missing_elsewhere() -> None:
-    rng = random.Random(3)
-    messages = [(sequence, 1, b"s", b"", rng.randbytes(8)) for sequence in range(1, 5 << BITS)]
-    whole = {part.number: part for part in parts(messages)}
-    assert sorted(whole) == list(range(5))
-    hole = {part.number: part for part in parts([m for m in messages if m[0] != (2 << BITS) + 7])}
-    assert [number for number in whole if whole[number] != hole[number]] == [2]
-    sparse = list(parts([(1, 1, b"s", b"", b""), (1 << 40, 1, b"s", b"", b"")]))
-    assert [part.number for part in sparse] == [0, 1 << (40 - BITS)]
 
 
 CONFIG = {"durable_name": "c", "ack_policy": "explicit"}

@@ -41,8 +41,8 @@ from .files import (
 from .suspect import SUSPECT
 
 if t.TYPE_CHECKING:
+    from ..._snapshot.batch import Batch
     from ..._snapshot.rewrite.selection import Selection
-    from ..._snapshot.v2.reader import Message
 
 #: What each problem of a directory means for a restore. Problems of the archive are in _snapshot/report.py.
 MEANINGS = {
@@ -98,7 +98,7 @@ class Backup:
     derived: bool = False
     place: tuple[int, int] | None = None
     fitted: tuple[ConsumerRecord, ...] | None = None
-    unwritten: tuple[Backup, Selection, t.Callable[[Message], Message] | None] | None = None
+    unwritten: tuple[Backup, Selection, t.Callable[[Batch], Batch] | None] | None = None
     copied: tuple[SourceRecord, ...] = ()
     deferred: DeferredDigest | None = None
     notes: t.Mapping[str, Json] | None = None

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Reads all messages of the live bucket. That leaves no trace."""
+"""Reads the messages of the live bucket. That leaves no trace."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import typing as t
 
 from ..._backup.tail.readers import as_message, read_pushed
 from ..._nats.api import JetStream
+from ..._nats.errors import PermissionDeniedError, TooLargeError
 from ..._nats.model import StreamInfo
 from ..._snapshot.v2.reader import Message
 
@@ -17,11 +18,44 @@ from ..._snapshot.v2.reader import Message
 _STALL = 30.0
 # Bytes of messages that may wait for the spool, and what each costs beside its own.
 _MOST_WAITING, _COST = 8 << 20, 250
+# A request takes about as long as a consumer needs for so many messages.
+_REQUEST_COST = 100
+# Each takes a round trip, which can be much longer than on a local network.
+_MAX_REQUESTS = 1000
 
 
-async def read_messages(js: JetStream, info: StreamInfo, sink: t.Callable[[Message], None]) -> int:
-    """Give each message to `sink` once, also across a lost connection. Returns the last sequence. Raises NatsError."""
+async def read_matching(
+    js: JetStream, info: StreamInfo, filters: t.Sequence[str], sink: t.Callable[[Message], None]
+) -> bool:
+    """Request the messages of some subject filters. `sink` can get one twice. Raises NatsError.
+
+    Returns false if that is impossible, or if they are so many that reading the entire bucket is faster.
+    """
+
+    async def read() -> bool:
+        await js.resume()
+        budget = min(info.state.messages // _REQUEST_COST, _MAX_REQUESTS) - len(filters)
+        for subject in filters:
+            sequence = 0
+            # It goes on beyond the known end, where a key moves that is written meanwhile.
+            while budget > 0 and (one := await js.message(info.name, sequence + 1, next_of=subject)):
+                sink(as_message(one))
+                sequence, budget = one.sequence, budget - 1
+        return budget > 0
+
+    try:
+        return bool(filters) and await js.connection.repeated(read)
+    except (PermissionDeniedError, TooLargeError):
+        return False
+
+
+async def read_messages(js: JetStream, info: StreamInfo, sink: t.Callable[[Message], None], after: int = 0) -> int:
+    """Give each message `after` a sequence to `sink` once, also across a lost connection.
+
+    Returns the last sequence. Raises NatsError.
+    """
     taker = _Taker(sink)
+    taker.absent(after)
 
     async def reach_end() -> None:
         await js.resume()

@@ -16,15 +16,18 @@ import typing as t
 from ..._base.times import ZERO, format_ns, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo
+from ..._nats.search import around
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import InvalidBackupError, RestoreError
 from ..._repository.local.chain import chained, lies_between, open_backup
 from ..._repository.local.open_data import lasting_path, open_data
+from ..._snapshot.batch import Batch
 from ..._snapshot.errors import FormatError
+from ..._snapshot.ranges import HIGHEST
 from ..._snapshot.reader import Snapshot, open_snapshot
 from ..._snapshot.removal import Rules
 from ..._snapshot.v2.reader import Message
-from .live import read_messages
+from .live import read_matching, read_messages
 from .revisions import Revisions
 from .value import first_written
 
@@ -40,12 +43,18 @@ class _Gap:
         self._broken = False
         self.passed = False
 
-    def see(self, message: Message) -> None:
-        if message.sequence <= self._end:
-            self._broken |= message.time_ns > self._last_ns  # another stream, with sequences of its own
+    def see(self, sequence: int, time_ns: int) -> None:
+        if sequence <= self._end:
+            self._broken |= time_ns > self._last_ns  # another stream, with sequences of its own
         elif not self.passed:
-            self._broken |= message.sequence != self._reached + 1
-            self._reached, self.passed = message.sequence, message.time_ns > self._moment_ns
+            self._broken |= sequence != self._reached + 1
+            self._reached, self.passed = sequence, time_ns > self._moment_ns
+
+    def see_all(self, batch: Batch) -> None:
+        self.see(self._end, max(batch.between(0, self._end).times, default=0))
+        later = batch.between(self._end + 1, HIGHEST)
+        for sequence, time_ns in zip(later.sequences, later.times):
+            self.see(sequence, time_ns)
 
     def whole(self, last_seq: int) -> bool:
         """Whether no write is missing, in a stream that ends at this sequence."""
@@ -81,33 +90,36 @@ class Moment:
             snapshot = _knowing(open_snapshot(data, stop, backup.known_bytes), backup)
             self._since = backup.manifest.started_at if backup.manifest else format_ns(backup.newest)
             self._last_seq, self._last_ns = backup.up_to, backup.newest
-            self._take_all(snapshot.messages(True, stop), Rules.of(backup.config))
+            self._take_all(snapshot.batches(stop), Rules.of(backup.config))
             self.exact = self.covered = self.time_ns is None
 
     def _read_chain(self, backup: Backup, data: str, stop: Stop) -> None:
         snapshot = open_backup(backup, data, self.time_ns, stop)
-        messages, rules = _knowing(snapshot, backup).messages(True, stop), Rules.of(snapshot.config or backup.config)
+        batches, rules = _knowing(snapshot, backup).batches(stop), Rules.of(snapshot.config or backup.config)
         self._since = lies_between(snapshot, t.cast("t.Any", backup.manifest))["from"]
         self._last_seq = snapshot.state.last_seq
         self._last_ns = parse_ns(snapshot.state.last_ts or ZERO)
         if snapshot.exact or self.time_ns is None:
-            self._take_all(messages, rules)
+            self._take_all(batches, rules)
             self.exact = self.covered = self.time_ns is None or snapshot.ends_ns >= self.time_ns
             return
         gap = _Gap(snapshot.before.last_seq if snapshot.before else snapshot.after, self._last_ns, self.time_ns)
-        for message in messages:
-            gap.see(message)
-            if message.time_ns <= self.time_ns:
+        for batch in batches:
+            gap.see_all(batch)
+            for message in self._chosen(batch.during(None, self.time_ns)):
                 self._revisions.then(message, rules)
         self.exact = gap.whole(self._last_seq)
 
-    def _take_all(self, messages: t.Iterable[Message], rules: Rules) -> None:
-        for message in messages:
-            self._revisions.then(message, rules)
-            self._last_seq, self._last_ns = max(self._last_seq, message.sequence), max(self._last_ns, message.time_ns)
+    def _chosen(self, batch: Batch) -> t.Iterator[Message]:
+        return self._revisions.selection.of(batch).messages()
 
-    def _witness(self, message: Message, rules: Rules, gap: _Gap) -> None:
-        gap.see(message)
+    def _take_all(self, batches: t.Iterable[Batch], rules: Rules) -> None:
+        for batch in batches:
+            for message in self._chosen(batch):
+                self._revisions.then(message, rules)
+            self._last_seq, self._last_ns = max(self._last_seq, batch.last), max(self._last_ns, *batch.times)
+
+    def _witness(self, message: Message, rules: Rules) -> None:
         if self.covered or self.time_ns is None:
             return
         time_ns = message.time_ns if message.time_ns <= self.time_ns else first_written(message.header)
@@ -118,8 +130,10 @@ class Moment:
         """Read the first backup after the moment, without its increments. Raises BackupError."""
         gap, rules = _Gap(self._last_seq, self._last_ns, self.time_ns or 0), Rules.of(backup.config)
         with _opened(backup) as data:
-            for message in _knowing(open_snapshot(data, stop, backup.known_bytes), backup).messages(True, stop):
-                self._witness(message, rules, gap)
+            for batch in _knowing(open_snapshot(data, stop, backup.known_bytes), backup).batches(stop):
+                gap.see_all(batch)
+                for message in self._chosen(batch):
+                    self._witness(message, rules)
         # A set can carry a backup that is older than the moment. Its end then proves nothing.
         after = backup.manifest is not None and parse_ns(backup.manifest.started_at) >= (self.time_ns or 0)
         self.exact |= gap.whole(backup.up_to) and (gap.passed or after)
@@ -130,9 +144,22 @@ class Moment:
 
         def take(message: Message) -> None:
             self._revisions.now(message, keep=keep)
-            self._witness(message, rules, gap)
+            self._witness(message, rules)
 
-        last = await read_messages(js, info, take)
+        def take_in_order(message: Message) -> None:
+            gap.see(message.sequence, message.time_ns)
+            take(message)
+
+        after = 0
+        if await read_matching(js, info, self._revisions.selection.subjects, take):
+            if self.covered:
+                return
+            # The other keys only have to show that no write is missing since the backup.
+            known, _later = await js.connection.repeated(
+                lambda: around(js, info.name, self._last_ns, info.state.first_seq, info.last_seq)
+            )
+            after = min(known.sequence if known else 0, self._last_seq)
+        last = await read_messages(js, info, take_in_order, after)
         if not self.covered:
             self.exact |= gap.whole(last) and parse_ns(info.created) <= max(self._last_ns, parse_ns(self._since))
 

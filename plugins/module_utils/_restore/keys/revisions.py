@@ -13,6 +13,7 @@ import typing as t
 from ..._nats.kv import prefix_of
 from ..._nats.subjects import matches
 from ..._snapshot.removal import NEVER, Rules, time_to_live
+from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
 from .spool import Place, Spool
 from .value import Value, is_marker
@@ -69,6 +70,8 @@ class Revisions:
         self._wild = [one for one in patterns if one != ">" and has_wildcard(one)]
         self._plain = set(patterns) - {">", *self._wild}
         self.unmatched = set(patterns) - {">"}
+        #: Has at least the messages of these keys.
+        self.selection = Selection(subjects=() if self._all else tuple(self._prefix + one for one in patterns))
 
     def then(self, message: Message, rules: Rules, *, after_backup: bool = False) -> None:
         """Add a revision from up to the moment. `rules`: of the stream that held it."""

@@ -4,8 +4,8 @@
 
 """Chooses the messages of a backup that return into a live stream, and counts those that its limits keep out.
 
-The backup is read only if counts cannot tell. Memory grows with the subjects of the missing messages, where a subject
-has a limit or rollups.
+The backup is read only if counts cannot tell. Where a subject has a limit or rollups, memory grows with the subjects
+of the live stream.
 """
 
 from __future__ import annotations
@@ -13,18 +13,18 @@ from __future__ import annotations
 import asyncio
 import collections
 import dataclasses
-import functools
 import typing as t
+from array import array
 
 from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.listing import subject_pages
 from ..._nats.model import BUCKETS, Json, StoredMessage, StreamInfo, is_queue
-from ..._nats.subjects import matches
+from ..._snapshot.batch import Batch, sequences_of
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.removal import ALL, SUBJECT, Rules, chunks_of, header, time_to_live
 from ..._snapshot.states import time_ns
-from ..._snapshot.v2.reader import Message
+from ..._snapshot.v2.reader import Message, subject_text
 from ..verify.missing import compare_messages
 from ..verify.reasons import LaterMessages, OwnReasons
 from .history import History, Kind
@@ -34,6 +34,7 @@ from .stored import Stop, Stored
 # How many subjects to ask for at once, and to remember.
 _AT_ONCE, _MOST_KNOWN = 64, 100_000
 Test = t.Callable[[Message], bool]
+Filter = t.Callable[[Batch], Batch]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -114,9 +115,9 @@ class _Chooser:
         self._removed = collections.Counter[str]()
         self._replaced = self._selected = self._expired = 0
         self._backup_rules = Rules.of(self._stored.backup.config)
-        self._unmatched = frozenset((*self._stored.selection.subjects, *self._stored.selection.exclude))
-        # Of the missing messages: how many each subject has, schedules, and the objects by the subjects of their data.
-        self._subjects = collections.Counter[str]()
+        self._unmatched = {*self._stored.selection.subjects, *self._stored.selection.exclude}
+        # Of the missing messages: their subjects if few, schedules, and the objects by the subjects of their data.
+        self._subjects: set[bytes] | None = set()
         self._schedules: list[Message] = []
         self._owners: dict[str, str] = {}
 
@@ -164,7 +165,7 @@ class _Chooser:
     async def by_messages(self) -> Choice:
         """The choice in all other cases."""
         held, tally = await in_thread(self._missing)
-        replaces = await self._replacements() if tally.sequences else None
+        replaces = await self._replacements(tally) if tally.sequences else None
         if replaces is not None:
             tally = await self._narrowed(tally, replaces)
         if tally.sequences and max(self._surplus(tally.sequences.count, tally.bytes)) > 0:
@@ -178,7 +179,7 @@ class _Chooser:
             self._selected,
             dict(self._removed),
             self._replaced,
-            self._stored.as_given(self._unmatched),
+            self._stored.as_given(frozenset(self._unmatched)),
             self._expired,
         )
 
@@ -193,55 +194,48 @@ class _Chooser:
         found = await compare_messages(self._js, self._stored.backup, self._info, restored=False)
         return not (found.missing.count or found.differences or found.notes)
 
-    async def _narrowed(self, tally: Tally, stays: Test) -> Tally:
-        return await in_thread(
-            lambda stop: self._tally(filter(stays, self._stored.messages(stop, among=tally.sequences)))
-        )
+    async def _narrowed(self, tally: Tally, keep: Filter) -> Tally:
+        return await in_thread(lambda stop: self._tally(map(keep, self._stored.batches(stop, tally.sequences))))
 
-    def _tally(self, messages: t.Iterable[Message]) -> Tally:
+    def _tally(self, batches: t.Iterable[Batch]) -> Tally:
         size = first_ns = 0
         largest = (0, 0)
 
-        def sequences() -> t.Iterator[int]:
+        def counted(batch: Batch) -> Batch:
             nonlocal size, first_ns, largest
-            for message in messages:
-                size += self._rules.size(message)
-                first_ns = first_ns or message.time_ns
-                largest = max(largest, (message.payload_size + len(message.header), message.sequence))
-                yield message.sequence
+            totals = batch.totals()
+            size += totals.size(in_memory=self._rules.in_memory)
+            first_ns, largest = first_ns or batch.stamp(0)[1], max(largest, totals.largest)
+            return batch
 
-        found = Ranges.of(sequences())
+        found = sequences_of(map(counted, filter(None, batches)))
         return Tally(found, size, first_ns, largest)
 
     def _missing(self, stop: Stop) -> tuple[Ranges, Tally]:
         """All sequences of the backup, and the selected messages that the stream lacks and could have now."""
-        selection, question, runs = self._stored.selection, self._question, list[list[int]]()
-        takes = functools.lru_cache(_MOST_KNOWN)(self._takes)
-        payloads = self._rules.objects or question.recopied is not None
+        within, parts = self._question.within, list[Ranges]()
 
-        def missing() -> t.Iterator[Message]:
-            for one in self._stored.messages(stop, payloads=payloads):
-                if runs and runs[-1][1] + 1 == one.sequence:
-                    runs[-1][1] += 1
-                else:
-                    runs.append([one.sequence, one.sequence])
-                if not (selection.after_begin(one) and selection.before_end(one) and takes(one.subject)):
-                    continue
-                self._selected += 1
-                if one.sequence in self._shared or (
-                    question.within is not None and one.sequence not in question.within
-                ):
-                    continue
-                if self._can_return(one):
-                    yield one
+        def missing(batch: Batch) -> Batch:
+            parts.append(sequences_of((batch,)))
+            batch = self._stored.selection.of(batch, self._unmatched)
+            self._selected += len(batch)
+            batch = (batch if within is None else batch.among(within)).without(self._shared)
+            batch = batch.dropping(lambda one: not self._can_return(one), self._doubtful(batch))
+            if self._subjects is not None:
+                self._subjects.update(batch.subjects)
+                self._subjects = self._subjects if len(self._subjects) <= _MOST_KNOWN else None
+            return batch
 
-        tally = self._tally(missing())
-        return Ranges((first, last) for first, last in runs), tally
+        tally = self._tally(map(missing, self._stored.batches(stop)))
+        return Ranges.covering(pair for part in parts for pair in part), tally
 
-    def _takes(self, subject: str) -> bool:
-        if self._unmatched:
-            self._unmatched = frozenset(one for one in self._unmatched if not matches(subject, one))
-        return self._stored.selection.takes(subject)
+    def _doubtful(self, batch: Batch) -> Batch:
+        """The messages that `_can_return` has to see."""
+        rules = self._rules
+        each = rules.objects or self._question.recopied is not None or is_queue(self._info.config)
+        if each or batch.may_have_header(b"Nats-TTL", b"Nats-Schedule"):
+            return batch
+        return batch.during(None, self._own.now - rules.max_age) if rules.max_age else batch.spans(())
 
     def _can_return(self, message: Message) -> bool:
         rules, recopied = self._rules, self._question.recopied
@@ -259,42 +253,46 @@ class _Chooser:
         if recopied is not None and recopied.has(message):
             self._replaced += 1
             return False
-        if rules.max_msgs_per_subject or rules.rollups:
-            self._subjects[message.subject] += 1
         if rules.schedules and header(message.header, "Nats-Schedule"):
             self._schedules.append(message._replace(payload=None))
         if rules.objects and (chunks := chunks_of(message.subject, message.payload)):
             self._owners[chunks] = message.subject
         return True
 
-    async def _replacements(self) -> Test | None:
-        """Ask what later messages have replaced. Returns the test for a message that stays, if not all do."""
-        rules, history = self._rules, self._question.history
-        if not self._subjects:
+    async def _replacements(self, missing: Tally) -> Filter | None:
+        """Ask what later messages have replaced. Returns the filter for the messages that stay, if not all do."""
+        rules, history, limit = self._rules, self._question.history, self._rules.max_msgs_per_subject
+        if not (limit or rules.rollups):
             return None
-        live, limit = await self._live_subjects(), rules.max_msgs_per_subject
-        all_later = not self._shared
-        surplus = {name: number + live.get(name, 0) - limit for name, number in self._subjects.items()} if limit else {}
-        surplus = {name: number for name, number in surplus.items() if number > 0}
-        # If all live messages of a full subject are later, it does not matter whether the first is a rollup.
-        bucket = self._info.name.startswith(BUCKETS)
-        asked = [name for name in live if not (all_later and bucket and live[name] >= limit > 0)]
-        asked = [name for name in asked if rules.rollups or (name in surplus and not all_later)]
+        # One table has first the live messages of each subject, and then the missing ones too.
+        counts = await self._live_subjects()
+        live = array("Q", counts.values())
+        await in_thread(lambda stop: self._add_subjects(counts, missing.sequences, stop))
+        all_later, bucket = not self._shared, self._info.name.startswith(BUCKETS)
+        asked = [
+            subject_text(name)
+            for (name, total), own in zip(counts.items(), live)
+            # If all live messages of a full subject are later, it does not matter whether the first is a rollup.
+            if total > own and not (all_later and bucket and own >= limit > 0)
+            if rules.rollups or (total > limit and not all_later)
+        ]
         earliest, rolled_up = dict[str, int](), dict[str, int]()
         for name, first in await self._firsts([">", *asked]):
             earliest[name] = history.sequence(first.sequence)
             if rules.rollup(first.headers) in ((ALL,) if name == ">" else (SUBJECT, ALL)):
                 rolled_up[name] = earliest[name]
         ended = await self._ended(rolled_up)
-        if not (surplus or rolled_up or ended):
+        if not (0 < limit < max(counts.values(), default=0) or rolled_up or ended):
             return None
         before_all = rolled_up.pop(">", 0)
+        counts.update(dict.fromkeys(map(_raw, rolled_up), 0))
 
         def stays(message: Message) -> bool:
             subject, sequence = message.subject, message.sequence
-            too_many = surplus.get(subject, 0) > 0
+            name = _raw(subject)
+            too_many = counts[name] > limit > 0
             if too_many:
-                surplus[subject] -= 1
+                counts[name] -= 1
             if sequence < max(before_all, rolled_up.get(subject, 0)) or sequence in ended:
                 self._replaced += 1
                 return False
@@ -305,15 +303,29 @@ class _Chooser:
             # If the subject has an older live message, the server removes that one.
             return not too_many or earliest.get(subject, sequence) < sequence
 
-        return stays
+        def keep(batch: Batch) -> Batch:
+            doubtful = batch if ended or batch.first < before_all else batch.with_subjects(counts)
+            return batch.dropping(lambda one: not stays(one), doubtful)
 
-    async def _live_subjects(self) -> dict[str, int]:
-        """How many live messages the subjects of the missing ones have."""
-        found, name = dict[str, int](), self._info.name
+        return keep
+
+    async def _live_subjects(self) -> collections.Counter[bytes]:
+        """How many live messages each subject has. Those that no missing message has may be left out."""
+        found, name, wanted = collections.Counter[bytes](), self._info.name, self._subjects
         if self._question.held:
             async for page in subject_pages(self._js, name, ">", f"stream {name}"):
-                found.update((subject, int(number)) for subject, number in page.items() if subject in self._subjects)
+                for subject, number in zip(map(_raw, page), page.values()):
+                    if wanted is None or subject in wanted:
+                        found[subject] = int(number)
         return found
+
+    def _add_subjects(self, counts: collections.Counter[bytes], missing: Ranges, stop: Stop) -> None:
+        """Count the missing messages of the subjects in `counts`, and of those that can exceed the limit alone."""
+        stored, limit = self._stored, self._rules.max_msgs_per_subject
+        earlier = Rules.of(stored.snapshot.config or stored.backup.config).max_msgs_per_subject
+        lowered = limit and not 0 < earlier <= limit
+        for batch in stored.batches(stop, missing) if counts or lowered else ():
+            counts.update(batch.subjects if lowered else filter(counts.__contains__, batch.subjects))
 
     async def _firsts(self, subjects: t.Sequence[str]) -> list[tuple[str, StoredMessage]]:
         """The first live message of each subject that has one."""
@@ -336,7 +348,7 @@ class _Chooser:
         found = await later.replacements([one._replace(sequence=min(one.sequence, fork)) for one in self._schedules])
         return {one.sequence for one, by in zip(self._schedules, found) if by is not None}
 
-    def _room_test(self, tally: Tally) -> Test:
+    def _room_test(self, tally: Tally) -> Filter:
         """The oldest returning messages stay out, so that no live one has to go."""
         messages, size = self._surplus(tally.sequences.count, tally.bytes)
 
@@ -348,4 +360,8 @@ class _Chooser:
             messages, size = messages - 1, size - self._rules.size(message)
             return False
 
-        return stays
+        return lambda batch: batch.dropping(lambda one: not stays(one), batch) if max(messages, size) > 0 else batch
+
+
+def _raw(subject: str) -> bytes:
+    return subject.encode("utf-8", "surrogateescape")

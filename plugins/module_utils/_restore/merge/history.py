@@ -23,8 +23,10 @@ from ..._nats.subjects import overlaps
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
 from ..._repository.local.merge_log import Merges
+from ..._snapshot.batch import messages_of
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import CLOCKS_NS, time_ns
+from ..._snapshot.v2.reader import Message
 from ..job import RestoreJob
 from ..recover.recreated import same_birth
 from .log import is_protected
@@ -98,9 +100,12 @@ async def _among_incarnations(
     if last is None:
         return None
     time, subject = parse_ns(last.time), last.subject
-    twin = await in_thread(
-        lambda stop: next((one for one in stored.messages(stop) if (one.time_ns, one.subject) == (time, subject)), None)
-    )
+
+    def find_twin(stop: Stop) -> Message | None:
+        same_time = messages_of((one.during(time, time) for one in stored.batches(stop)), payloads=False)
+        return next((one for one in same_time if one.subject == subject), None)
+
+    twin = await in_thread(find_twin)
     shift = last.sequence - (twin.sequence if twin else 0)
     # A namesake elsewhere has older messages too. But this stream was restored after the backup was taken.
     restored = max(time_ns(info.created), merged_at(info.config), *(one.at for one in merges)) > newest
@@ -171,10 +176,7 @@ async def _ends_alike(js: JetStream, stored: Stored, info: StreamInfo, live: Ran
         return True
 
     def last_common(stop: Stop) -> tuple[int, int]:
-        found = (0, 0)
-        for message in stored.messages(stop, among=live):
-            found = message.sequence, message.time_ns
-        return found
+        return max((one.stamp(-1) for one in stored.batches(stop, live)), default=(0, 0))
 
     sequence, time = await in_thread(last_common)
     now = await _time_of(js, info, sequence) if sequence else 0

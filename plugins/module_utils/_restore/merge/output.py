@@ -36,7 +36,7 @@ class Output:
             self._combiner = None
             self._file.seek(0)
             self._file.truncate()
-            combiner = Combiner(self._file, consumers, time.time_ns(), self._v1, plan.state().bytes)
+            combiner = Combiner(self._file, consumers, time.time_ns(), self._v1)
             _write_all(combiner, plan, Part(snapshot, held), stop)
         self._combiner, self._written, self._end = combiner, (plan.returning, held), plan.live.last_seq
 

@@ -18,12 +18,13 @@ from ..._repository.checks.backup import Backup
 from ..._repository.errors import InvalidBackupError, RestoreError
 from ..._repository.local.chain import chained, open_backup, selection_in
 from ..._repository.local.consumer_states import completed
-from ..._snapshot.check.engine import choose
+from ..._snapshot.batch import Batch, messages_of, sequences_of, up_to
 from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer, Snapshot, open_snapshot
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
+from ..._snapshot.v2.scanner import as_entries
 from ..renamed_bucket import Renaming
 from ..verify.missing import stated_sequences
 from .log import id_of
@@ -79,8 +80,8 @@ class Stored:
         """The backup with higher sequences, because messages of an even earlier stream have taken its own."""
         made, inner, backup = copy.copy(self), self.snapshot.edit, self.backup
 
-        def edit(message: Message) -> Message:
-            return (inner(message) if inner else message)._replace(sequence=message.sequence + shift)
+        def edit(batch: Batch) -> Batch:
+            return as_entries(inner(batch) if inner else batch, shift)
 
         def moved(state: StreamState) -> StreamState:
             return state.replace(first_seq=state.first_seq + shift, last_seq=state.last_seq + shift)
@@ -118,29 +119,22 @@ class Stored:
 
     def selected(self, among: Ranges, stop: Stop) -> Ranges:
         """Those of these sequences that the options select."""
-        wanted = self.selection
-        if wanted.everything:
-            return among
-        return Ranges.of(
-            one.sequence
-            for one in self.messages(stop, among=among)
-            if wanted.after_begin(one) and wanted.before_end(one) and wanted.takes(one.subject)
-        )
+        return among if self.selection.everything else sequences_of(map(self.selection.of, self.batches(stop, among)))
 
     def as_given(self, filters: frozenset[str]) -> frozenset[str]:
         """These filters of `selection` as the user wrote them."""
         return self._renaming.as_given(filters, self._given) if self._renaming else filters
 
-    def messages(self, stop: Stop, *, among: Ranges | None = None, payloads: bool = False) -> t.Iterator[Message]:
+    def batches(self, stop: Stop, among: Ranges | None = None) -> t.Iterator[Batch]:
         """Its messages, or those with the sequences `among`."""
-        if among is not None and not among:
-            return
-        snapshot = dataclasses.replace(self.snapshot, decode=choose(self.backup.known_bytes).decode)
-        for message in snapshot.messages(payloads, stop):
-            if among is None or message.sequence in among:
-                yield message
-            elif message.sequence > among.last:
-                return
+        if among is None:
+            return self.snapshot.batches(stop)
+        found = up_to(self.snapshot.batches(stop), among.last) if among else ()
+        return filter(None, (one.among(among) for one in found))
+
+    def messages(self, stop: Stop, *, among: Ranges, payloads: bool = False) -> t.Iterator[Message]:
+        """The same one by one."""
+        return messages_of(self.batches(stop, among), payloads)
 
 
 @contextlib.contextmanager

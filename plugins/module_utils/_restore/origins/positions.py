@@ -11,6 +11,7 @@ that is younger than its own last one.
 
 from __future__ import annotations
 
+import bisect
 import contextlib
 import dataclasses
 import heapq
@@ -24,11 +25,13 @@ from ..._nats.search import last_before
 from ..._nats.subjects import filters_of
 from ..._repository.checks.backup import Backup
 from ..._repository.manifest import SourceRecord, name_hash, source_key
+from ..._snapshot.batch import Batch
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Snapshot
 from ..._snapshot.sources import Copied, parse_source, source_header, with_position
 from ..._snapshot.states import COARSE_NS, time_ns
 from ..._snapshot.v2.reader import Message
+from ..._snapshot.v2.scanner import batch_of
 from .followers import UNSEEN, reads_here
 from .sources import entries
 from .wait import wait_for_data
@@ -355,20 +358,23 @@ class WithPlaceholders(Snapshot):
     last_ns: int = 0
     headers: t.Mapping[int, bytes] = dataclasses.field(default_factory=dict)
 
-    def messages(self, payloads: bool = True, stop: Stop = None) -> t.Iterator[Message]:
-        own = self.inner.messages(payloads, stop) if self.inner else iter(())
-        waiting: list[Message] = []
-        newest = self.last_ns
-        for message in heapq.merge(own, sorted(self.placeholders), key=lambda one: one.sequence):
-            if not message.time_ns:
-                waiting.append(message)
-                continue
-            yield from (one._replace(time_ns=message.time_ns) for one in waiting)
-            waiting.clear()
-            newest = max(newest, message.time_ns)
-            header = self.headers.get(message.sequence)
-            yield message._replace(header=header) if header else message
-        yield from (one._replace(time_ns=newest) for one in waiting)
+    def batches(self, stop: Stop = None) -> t.Iterator[Batch]:
+        waiting, newest = sorted(self.placeholders), self.last_ns
+        for batch in self.inner.batches(stop) if self.inner else ():
+            times = batch.times
+            newest = max(newest, *times)
+            due = [
+                one._replace(time_ns=times[bisect.bisect(batch.sequences, one.sequence)])
+                for one in waiting
+                if one.sequence < batch.last
+            ]
+            del waiting[: len(due)]
+            if due or any(batch.first <= sequence <= batch.last for sequence in self.headers):
+                own = (one._replace(header=self.headers.get(one.sequence) or one.header) for one in batch.messages())
+                batch = batch_of(heapq.merge(own, due), batch.engine)
+            yield batch
+        if waiting:
+            yield batch_of(one._replace(time_ns=newest) for one in waiting)
 
 
 async def may_delete(js: JetStream, stream: str) -> bool:

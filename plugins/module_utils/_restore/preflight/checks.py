@@ -24,7 +24,7 @@ from ..._nats.subjects import overlaps
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
-from ..._snapshot.v2.reader import walk
+from ..._snapshot.reader import open_snapshot
 
 # What a file's name can have.
 _LONGEST_NAME = 255
@@ -260,9 +260,8 @@ async def check_message_size(backup: Backup, js: JetStream) -> None:
     def largest() -> tuple[int, int]:
         if content:
             return content["largest"], content["largest_seq"]
-        return max(
-            ((m.payload_size + len(m.header), m.sequence) for m in walk(backup.data, payloads=False)), default=(0, 0)
-        )
+        batches = open_snapshot(backup.data, known=backup.known_bytes).batches()
+        return max((one.totals().largest for one in batches), default=(0, 0))
 
     size, sequence = await asyncio.get_running_loop().run_in_executor(None, largest)
     if size > limit:

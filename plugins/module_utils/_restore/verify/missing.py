@@ -25,7 +25,7 @@ from ..._repository.checks.backup import Backup
 from ..._repository.checks.suspect import Suspicion
 from ..._repository.local.chain import open_messages, selection_in
 from ..._repository.local.consumer_states import completed
-from ..._snapshot.check.engine import choose
+from ..._snapshot.batch import Batch, messages_of, up_to
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.removal import chunks_of, time_to_live
@@ -176,12 +176,16 @@ class _Walk:
         owners = await in_thread(lambda stop: _owners(content, held, stop)) if objects else {}
         later = LaterMessages(self._js, info, self._own, backup.up_to, owners, self._restored)
         end = self._end(stated)
-        messages = itertools.takewhile(lambda one: one.sequence <= end, content.messages())
+        batches = up_to(content.batches(), end)
         whole = end == Figures.of(backup.state).last
-        while batch := await in_thread(lambda _stop: list(itertools.islice(messages, _BATCH))):
-            await self._judge(batch, later, jobs)
-            if self._found.missing.count >= _ENOUGH and not (info.bytes and self._own.may_be_pushed_out(batch[-1])):
-                return self._cut_short(batch[-1].sequence)
+        while batch := await in_thread(lambda _stop: next(batches, None)):
+            absent = self._absent(batch).messages(payloads=False)
+            while some := list(itertools.islice(absent, _BATCH)):
+                await self._judge(some, later, jobs)
+                if self._found.missing.count >= _ENOUGH and not (info.bytes and self._own.may_be_pushed_out(some[-1])):
+                    self._read += len(batch.between(0, some[-1].sequence))
+                    return self._cut_short(some[-1].sequence)
+            self._read += len(batch)
         if self._newest is not None and self._was_full(self._newest):
             self._found.missing = Sequences()
         await self._compare_times()
@@ -197,15 +201,20 @@ class _Walk:
         lacking = stated.without(held)
         return max(held.first, lacking.last if lacking else 0)
 
-    async def _judge(self, batch: list[Message], later: LaterMessages, jobs: Jobs | None) -> None:
-        own, held, lacking = self._own, self._held, list[Message]()
-        self._read += len(batch)
-        for message in batch:
-            if message.sequence in held:
-                self._there += 1
-                if message.sequence in (held.first, held.last):
-                    self._times[message.sequence] = message.time_ns
-            elif own.expired(message):
+    def _absent(self, batch: Batch) -> Batch:
+        """Count the messages that the stream has, and return the others."""
+        held = self._held
+        absent = batch.without(held)
+        self._there += len(batch) - len(absent)
+        for sequence in (held.first, held.last) if held else ():
+            if batch.first <= sequence <= batch.last and (found := batch.between(sequence, sequence)):
+                self._times[sequence] = found.times[0]
+        return absent
+
+    async def _judge(self, absent: list[Message], later: LaterMessages, jobs: Jobs | None) -> None:
+        own, lacking = self._own, list[Message]()
+        for message in absent:
+            if own.expired(message):
                 self._found.expired += 1
             elif own.pushed_out(message):
                 # All that came before it had to go first.
@@ -309,9 +318,11 @@ class _Walk:
 def _owners(content: Content, held: Ranges, stop: t.Callable[[], bool]) -> dict[str, str]:
     """For objects whose description the stream lacks: the subject of their data, and that of the description."""
     found = {}
-    for message in itertools.takewhile(lambda _one: not stop(), content.messages(payloads=True)):
+    for message in itertools.takewhile(
+        lambda _one: not stop(), messages_of(one.without(held) for one in content.batches())
+    ):
         chunks = chunks_of(message.subject, message.payload)
-        if chunks and message.sequence not in held:
+        if chunks:
             found[chunks] = message.subject
     return found
 
@@ -345,7 +356,7 @@ class Content:
     def __init__(self, backup: Backup, stop: t.Callable[[], bool]) -> None:
         source, selection, edit = backup.unwritten or (backup, Selection(), None)
         snapshot = open_messages(source, source.data, selection.until_ns, stop)
-        self.archive = dataclasses.replace(snapshot, decode=choose(source.known_bytes).decode, edit=edit)
+        self.archive = dataclasses.replace(snapshot, edit=edit)
         self._source = source
         self._selection = selection_in(self.archive, selection)
         self._figures = Figures.of(backup.state)
@@ -354,19 +365,10 @@ class Content:
         """All consumers with their whole states, also those that only the manifest has."""
         return [one for some in completed(self.archive, self._source, stop) for one in some]
 
-    def messages(self, *, payloads: bool = False) -> t.Iterator[Message]:
+    def batches(self) -> t.Iterator[Batch]:
         """The messages that the backup's state covers. A V1 snapshot can also have some that came during the backup."""
         chosen, first, last = self._selection, self._figures.first, self._figures.last
-        for one in self.archive.messages(payloads):
-            if one.sequence > last:
-                return
-            if (
-                one.sequence >= first
-                and chosen.after_begin(one)
-                and chosen.before_end(one)
-                and chosen.takes(one.subject)
-            ):
-                yield one
+        return filter(None, (chosen.of(one.between(first, last)) for one in up_to(self.archive.batches(), last)))
 
 
 def stated_sequences(backup: Backup) -> Ranges | None:

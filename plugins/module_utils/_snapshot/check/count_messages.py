@@ -2,32 +2,29 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Count messages without creating objects for them. A full check spends most of its time here."""
+"""Count the messages of a full check, and check their order."""
 
 from __future__ import annotations
 
 import base64
 import hashlib
-import re
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..codec.highway import RecordSpan
+from ..batch import Batch
+from ..codec.kernels import COLUMNS, END, START
 from ..errors import FormatError
-from ..v1.blocks import MIN_RECORD
+from ..v1.blocks import Block, only_messages, other_records
 from ..v1.index import BlockIndex
-from ..v1.reader import HAS_HEADER, MAX_RECORD, RECORD_HEAD, TOMBSTONE
+from ..v1.reader import TOMBSTONE
 from ..v2.reader import read_numbers
+from ..v2.scanner import scan_entries
+from .engine import Engine
 
 #: Maximum number of subjects that are counted. With more, a check only says that there are more.
 MOST_SUBJECTS = 100_000
 MOST_SUBJECT = 65535
-_MOST_CONTENT = 1 << 26
-# The five numbers before an entry's content. Each is a varint of a possible size; the time has no group.
-_NUMBERS = re.compile(
-    rb"([\x80-\xff]{0,2}[\x00-\x7f])(?:[\x80-\xff]{0,8}[\x00-\x7f]|[\x80-\xff]{9}[\x00\x01])"
-    rb"([\x80-\xff]{0,9}[\x00-\x7f])([\x80-\xff]{0,3}[\x00-\x7f])([\x80-\xff]{0,3}[\x00-\x7f])"
-)
 
 
 @dataclass
@@ -62,6 +59,14 @@ class Tally:
                 self.subjects |= other.subjects
                 self._cap()
 
+    def count(self, batch: Batch) -> None:
+        """Add the messages that follow."""
+        if batch:
+            found, subjects = batch.totals(), None if self.subjects is None else set(batch.subjects)
+            self.add(
+                Tally(len(batch), found.size(), found.plain, batch.stamp(0), batch.stamp(-1), found.largest, subjects)
+            )
+
     def hashed(self) -> Tally:
         """Return the same tally with a hash of 8 bytes for each subject."""
         if self.subjects is not None:
@@ -88,148 +93,41 @@ class Tally:
         return cls(**{**content, **pairs, "largest": tuple(content["largest"]), "subjects": subjects})
 
 
-def _number(text: bytes) -> int:
-    value = shift = 0
-    for byte in text:
-        value |= (byte & 0x7F) << shift
-        shift += 7
-    return value
-
-
-class _Numbers(dict[bytes, int]):
-    """A table of varints of up to two bytes, by their encoding."""
-
-    def __missing__(self, text: bytes) -> int:
-        value = _number(text)
-        if len(text) <= 2:
-            self[text] = value
-        return value
-
-
-_KNOWN = _Numbers()
-
-
-def scan_entries(data: bytes, pos: int, least: int, most: int, tally: Tally) -> tuple[int, bool]:
+def count_entries(data: bytes, pos: int, least: int, most: int, tally: Tally, engine: Engine) -> tuple[int, bool]:
     """Count the V2 messages in data from pos on. Return (position after the last whole entry, is it the end marker).
 
     least, most: limits of the sequences. Raises FormatError v2_entry_invalid and v2_sequence.
     """
-    match, known = _NUMBERS.match, _KNOWN
-    end, count, size_all, plain = len(data), 0, 0, 0
-    subjects = tally.subjects
-    begin = pos
-    last_pos = -1
-    largest, largest_at = tally.largest
+    while batch := scan_entries(data, pos, engine, least, most, MOST_SUBJECT):
+        tally.count(batch)
+        pos, least = batch.rows[END - COLUMNS], batch.last + 1
     try:
-        while pos < end:
-            found = match(data, pos)
-            if found is None:
-                _explain(data, pos)
-                break
-            name_text, sequence_text, header_text, payload_text = found.groups()
-            sequence = 0
-            shift = 0
-            for byte in sequence_text:
-                sequence |= (byte & 0x7F) << shift
-                shift += 7
-            name_size, header, content = known[name_text], known[header_text], known[payload_text]
-            start = found.end()
-            content += header
-            if name_size > MOST_SUBJECT or content > _MOST_CONTENT:
-                raise FormatError("v2_entry_invalid", "an entry exceeds the maximum message size", str(pos))
-            stop = start + name_size + content
-            if stop > end:
-                break
-            if not least <= sequence <= most:
-                if not sequence and start - pos == 5 and stop == start and data[pos:start] == bytes(5):
-                    return start, True
-                message = f"found sequence {sequence}, expected {least} to {most}"
-                raise FormatError("v2_sequence", message, str(pos))
-            least = sequence + 1
-            if subjects is not None:
-                subjects.add(data[start : start + name_size])
-            size_all += name_size + content + (34 if header else 30)
-            plain += name_size + content
-            if content > largest:
-                largest, largest_at = content, sequence
-            if last_pos < 0:
-                begin = pos
-            last_pos = pos
-            count += 1
-            pos = stop
-        return pos, False
-    finally:
-        if count:
-            first, last = sequence_and_time(data, begin), sequence_and_time(data, last_pos)
-            tally.add(Tally(count, size_all, plain, first, last, (largest, largest_at), set()))
-
-
-def sequence_and_time(data: bytes, pos: int) -> tuple[int, int]:
-    _name, time_ns, sequence, _header, _payload, _pos = read_numbers(data, pos)
-    return sequence, time_ns
-
-
-def _explain(data: bytes, pos: int) -> None:
-    """Raise an error for invalid numbers. Return if they are only cut off."""
-    try:
-        read_numbers(data, pos)
+        name, _time, sequence, header, payload, start = read_numbers(data, pos)
     except IndexError:
-        return
+        return pos, False
     except ValueError as error:
         raise FormatError("v2_entry_invalid", f"an entry declares {error}", str(pos)) from None
-    raise FormatError("v2_entry_invalid", "an entry exceeds the maximum message size", str(pos))
+    if name > MOST_SUBJECT:
+        raise FormatError("v2_entry_invalid", "an entry exceeds the maximum message size", str(pos))
+    if start + name + header + payload > len(data):
+        return pos, False
+    if data[pos:start] == bytes(5):
+        return start, True
+    raise FormatError("v2_sequence", f"found sequence {sequence}, expected {least} to {most}", str(pos))
 
 
-def scan_records(
-    data: bytes,
-    least: int,
-    index: BlockIndex | None,
-    tally: Tally,
-    first_seq: int = 0,
-    spans: list[RecordSpan] | None = None,
-) -> int:
-    """Count the messages of a V1 message block. Return the highest stored sequence.
+def count_records(block: Block, index: BlockIndex | None, first_seq: int, tally: Tally) -> Iterator[Batch]:
+    """Count and return the messages of a V1 block. Raises FormatError v1_record_invalid and v1_sequence.
 
-    least: the lowest possible sequence. index: the block's part of the index; without it, all messages count that are
-    not erased. places: receives the positions. Raises FormatError v1_record_invalid and v1_sequence.
+    index: the block's part of the index; without it, all messages count that are not erased.
     """
-    unpack, pos, end = RECORD_HEAD.unpack_from, 0, len(data)
-    last, subjects = least - 1, tally.subjects
-    count = size_all = plain = 0
-    first_at = last_at = None
-    largest, largest_at = tally.largest
-    while pos < end:
-        if end - pos < MIN_RECORD:
-            raise FormatError("v1_record_invalid", f"the block ends {end - pos} bytes into a record", str(pos))
-        length, sequence, time_ns, subject_size = unpack(data, pos)
-        with_header = length & HAS_HEADER
-        length &= ~HAS_HEADER
-        stop = pos + length
-        content = length - MIN_RECORD - subject_size - (4 if with_header else 0)
-        if content < 0 or length > MAX_RECORD or stop > end:
-            raise FormatError("v1_record_invalid", f"invalid record length {length}", str(pos))
-        if sequence >= TOMBSTONE or (index is not None and (sequence < first_seq or not index.holds(sequence))):
-            pass  # a tombstone, or an erased or deleted message
-        elif sequence <= last:
-            if sequence:
-                raise FormatError("v1_sequence", f"sequence {sequence} is out of order after {last}", str(pos))
-        else:
-            if with_header:
-                start = pos + RECORD_HEAD.size + subject_size
-                if int.from_bytes(data[start : start + 4], "little") > content:
-                    raise FormatError("v1_record_invalid", "the headers are longer than their record", str(pos))
-            if spans is not None:
-                spans.append(RecordSpan(sequence, pos, length, subject_size, bool(with_header)))
-            last = sequence
-            last_at = sequence, time_ns
-            first_at = first_at or last_at
-            if subjects is not None:
-                subjects.add(data[pos + RECORD_HEAD.size : pos + RECORD_HEAD.size + subject_size])
-            if content > largest:
-                largest, largest_at = content, sequence
-            count += 1
-            size_all += length
-            plain += content + subject_size
-        pos = stop
-    tally.add(Tally(count, size_all, plain, first_at, last_at, (largest, largest_at), set()))
-    return last
+    for records in block.records():
+        batch = index.live(only_messages(records), first_seq) if index else only_messages(records)
+        last, others = tally.last[0] if tally.last else 0, other_records(records)
+        misplaced = [(batch.first, batch.rows[START])] if batch and batch.first <= last else []
+        for sequence, pos in (*misplaced, *zip(others.sequences, others.column(START))):
+            if 0 < sequence < TOMBSTONE and (index is None or (sequence >= first_seq and index.holds(sequence))):
+                last = max((last, *(one for one, start in zip(batch.sequences, batch.column(START)) if start < pos)))
+                raise block.invalid(f"sequence {sequence} is out of order after {last}", pos, "v1_sequence")
+        tally.count(batch)
+        yield batch

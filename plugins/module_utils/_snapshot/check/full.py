@@ -26,8 +26,9 @@ from ..codec.s2 import Path, Stop
 from ..data import TOO_LARGE, Data, Moved, Remote, Window, ignore, most_decoded, size_of
 from ..errors import FormatError
 from ..reader import Snapshot, open_snapshot
+from ..removal import stored_size
 from ..report import ERROR, WARNING, Problem, SnapshotReport
-from ..v1.index import StreamIndex, decode_blocks
+from ..v1.index import IndexReader, StreamIndex
 from ..v2.reader import read_numbers
 from .count_messages import Tally
 from .engine import MOST_HASHED, Engine, accelerated, choose
@@ -41,7 +42,6 @@ _MOST_PROBLEMS = 20
 _QUICK_SHARE = 0.2
 _MOST_PIECES = 4096
 _END = "end of the snapshot"
-_MEMORY_RECORD = 16
 _NAMED = 20
 
 
@@ -63,10 +63,10 @@ def full_file(
     """
     size = size_of(path)
     if isinstance(path, Remote) or not parallel or size < WORTH_A_PROCESS:
-        return _checked(path, stop, engine or choose(size), parallel, known, moved, hashed=True)
+        return _checked(path, stop, engine or choose(max(size, known)), parallel, known, moved, hashed=True)
     # The hash takes most of the first pass, and cannot be divided. So it runs beside both passes.
     with hashing(path) as digest:
-        report = _checked(path, stop, engine or choose(size), parallel, known, moved, hashed=False)
+        report = _checked(path, stop, engine or choose(max(size, known)), parallel, known, moved, hashed=False)
         while not wait([digest], timeout=0.5).done:
             raise_if_stopped(stop)
         return replace(report, sha256=digest.result())
@@ -75,7 +75,8 @@ def full_file(
 def _checked(
     path: Data, stop: Stop, engine: Engine, parallel: bool, known: int, moved: Moved, *, hashed: bool
 ) -> SnapshotReport:
-    check = QuickCheck(whole=True, decode=engine.decode, hashed=hashed)
+    index = IndexReader(engine)
+    check = QuickCheck(whole=True, decode=engine.decode, hashed=hashed, index=index.feed)
     report = bounded(check.read(path, stop, lambda size: moved(size * _QUICK_SHARE)), known)
     # The full check answers these two questions of the quick check.
     settled = tuple(problem for problem in report.problems if problem.id not in ("v2_end_unproven", "v2_count_low"))
@@ -96,9 +97,9 @@ def _checked(
         readable: Path = cast("Path", path)
         found = _v1_rebuilt(work, parts, report, lambda: open_snapshot(readable, stop, known))
     else:
-        found = _v1(work, parts, report, _index_of(parts))
+        found = _v1(work, parts, report, _index_of(index))
     problems = (*report.problems, *found.problems)[:_MOST_PROBLEMS]
-    name = engine.name if not work.spread or engine.threads else f"{engine.name}, {processors()} processes"
+    name = engine.name if not work.spread or engine.kernels else f"{engine.name}, {processors()} processes"
     return replace(found, problems=problems, engine=name)
 
 
@@ -120,8 +121,9 @@ class _Work:
         self._starts = [start for _file, start in self._bounds]
         self.spread = parallel and self._window is None and raw_size >= WORTH_A_PROCESS and processors() > 1
 
-    def run(self, tasks: Iterable[dict[str, Any]]) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
-        """Return (task, result) for each task in order. Several tasks run at the same time."""
+    def run(self, tasks: Iterable[dict[str, Any]], tally: Tally) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
+        """Return (task, result) for each task in order. Several run at once. tally: of the results so far."""
+        tasks = ({**task, "many_subjects": tally.subjects is None} for task in tasks)
         if not self.spread:
             for task in tasks:
                 raise_if_stopped(self._stop)
@@ -179,16 +181,16 @@ def _v2(work: _Work, parts: QuickV2, report: SnapshotReport) -> SnapshotReport:
         {**task, "aligned": first if task["offset"] <= first else None, "least": links.least, "most": links.most}
         for task in work.segments(first)
     )
-    for task, result in work.run(tasks):
+    for task, result in work.run(tasks, links.tally):
         links.add(task, result, work.again)
     links.finish()
     found = replace(report, problems=tuple(links.problems))
     return found if links.problems else compare_v2(found, links.tally)
 
 
-def _index_of(parts: QuickTar) -> StreamIndex | None:
+def _index_of(reader: IndexReader) -> StreamIndex | None:
     try:
-        return decode_blocks(parts.order.index)
+        return reader.finish()[0]
     except ValueError:
         return None
 
@@ -210,7 +212,7 @@ def _v1(work: _Work, parts: QuickTar, report: SnapshotReport, index: StreamIndex
     links = BlockChain()
     expanded = 0
     stream = str((order.config or {}).get("name") or "")
-    for _task, result in work.run(_block_tasks(work, order.unread, index, stream)):
+    for _task, result in work.run(_block_tasks(work, order.unread, index, stream), links.tally):
         links.add(result)
         expanded += result.get("expanded", 0)
         if expanded > work.most:
@@ -231,7 +233,7 @@ def _block_tasks(
     size = hashed = 0
     for name, number, offset, length in _divided(unread):
         hashed += length if number is not None else 0
-        wanted = number is not None and (work.engine.threads or hashed <= MOST_HASHED)
+        wanted = number is not None and (work.engine.kernels or hashed <= MOST_HASHED)
         key = key_of(stream, number) if wanted and number is not None else None
         known = index.task(number) if index is not None and number is not None else None
         piece = {"name": name, "is_block": number is not None, "offset": offset, "size": length, "index": known}
@@ -259,7 +261,6 @@ def _block_task(work: _Work, pieces: list[dict[str, Any]], index: StreamIndex | 
         **work.around(pieces[0]["offset"], end),
         "pieces": pieces,
         "first_seq": first_seq,
-        "least": 1,
         "most": work.most,
     }
 
@@ -352,7 +353,7 @@ class EntryChain:
             return
         content = header + payload
         at = (sequence, time_ns)
-        size = name + content + (34 if header else 30)
+        size = stored_size(1, name + content, bool(header))
         subject = {data[start : start + name]}
         self.tally.add(Tally(1, size, name + content, at, at, (content, sequence), subject).hashed())
         self.least = sequence + 1
@@ -445,7 +446,7 @@ def compare_v2(report: SnapshotReport, tally: Tally) -> SnapshotReport:
 def _same_count(state: dict[str, Any], tally: Tally) -> list[Problem]:
     problems = []
     size = state.get("bytes", 0)
-    in_memory = tally.plain + _MEMORY_RECORD * tally.messages
+    in_memory = stored_size(tally.messages, tally.plain, 0, in_memory=True)
     if size and size not in (tally.size, in_memory):
         message = f"the messages total {tally.size} bytes, but the recorded size is {size}"
         problems.append(Problem("bytes_differ", "state.bytes", message, WARNING))

@@ -16,7 +16,7 @@ from array import array
 from collections import deque
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
-from typing import Any, Callable
+from typing import Any, Callable, Optional
 
 from ..codec import crc32c
 from ..codec.s2 import STORED, Decode, Frame, FrameParser, Stop, check_stored, decode_frame
@@ -24,8 +24,10 @@ from ..data import MOST_CONSUMER, TOO_LARGE, Data, Moved, allowance, ignore, mos
 from ..errors import FormatError
 from ..report import WARNING, Problem, SnapshotReport
 from ..v1.reader import MemberOrder, TarWalker
-from ..v2.reader import MAGIC, Entry, EntryOrder, EntryParser, read_entries, read_numbers, subject_text
+from ..v2.reader import MAGIC, Entry, EntryOrder, EntryParser, read_numbers, subject_text
+from .engine import choose, sparse_decoder
 
+Sink = Optional[Callable[[bytes], None]]
 _BOUND = 1024 * 1024
 _MOST_PROBLEMS = 20
 _MOST_WAITING = 64
@@ -86,16 +88,16 @@ class QuickCheck:
     """Feed it the bytes of a snapshot in order, then call finish. Use it from one thread at a time.
 
     With whole, it keeps data for a full check. bounds: offsets in the file and in the decoded data, about every MiB.
-    parts: details of the format, with the whole index and all consumers. Without hashed, the report has no SHA-256.
+    parts: details of the format, with all consumers. index: gets a V1 index. Without hashed, the report has no SHA-256.
     """
 
     def __init__(
-        self, whole: bool = False, decode: Callable[[Frame], bytes] = decode_frame, *, hashed: bool = True
+        self, whole: bool = False, decode: Decode | None = None, *, hashed: bool = True, index: Sink = None
     ) -> None:
         self.size = 0
         self.bounds = (array("Q", (0,)), array("Q", (0,)))
         self._whole = whole
-        self._decode = _once(decode)
+        self._decode, self._index = _once(decode or sparse_decoder()), index
         self._digest = _Digest() if hashed else None
         self._crc = 0 if crc32c.FAST else None
         self._frames = FrameParser()
@@ -176,7 +178,11 @@ class QuickCheck:
             if len(self._waiting) > _MOST_WAITING:
                 raise FormatError("not_an_archive", "the snapshot starts with empty chunks", frame.place)
             return
-        self.parts = (QuickV2 if head.startswith(MAGIC) else QuickTar)(self._whole, self._decode)
+        self.parts = (
+            QuickV2(self._whole, self._decode)
+            if head.startswith(MAGIC)
+            else QuickTar(self._whole, self._decode, self._index)
+        )
         waiting, self._waiting = self._waiting, []
         for first in waiting:
             self.parts.frame(first)
@@ -230,17 +236,16 @@ def settle_end(
     if not report.valid or not any(problem.id == "v2_end_unproven" for problem in report.problems):
         return report
     others = tuple(problem for problem in report.problems if problem.id != "v2_end_unproven")
-    ended, last = False, None
+    from ..v2.scanner import SnapshotScanner  # noqa: PLC0415  few snapshots need it
+
+    scanner = SnapshotScanner(choose(report.raw_size))
     try:
-        for entry, order in read_entries(
-            path, headers=False, payloads=False, stop=stop, allowed=allowance(path, known)
-        ):
-            ended, last = entry.is_end, order.last
+        deque(scanner.read(path, stop, allowance(path, known)), 0)
     except FormatError as error:
         return replace(report, problems=(*others, Problem(error.error, error.place, error.message)))
-    if not ended:
+    if scanner.order.end is None:
         raise FormatError("stopped", _STOPPED)
-    return replace(report, problems=others, last_message=described(last))
+    return replace(report, problems=others, last_message=described(scanner.order.last))
 
 
 # ------------------------------------------------------------
@@ -257,10 +262,10 @@ def described(entry: Entry | None) -> dict[str, Any] | None:
 class QuickTar:
     """A V1 snapshot. It reads the header of every member, and the few members that describe the snapshot."""
 
-    def __init__(self, whole: bool = False, decode: Decode = decode_frame) -> None:
+    def __init__(self, whole: bool = False, decode: Decode = decode_frame, index: Sink = None) -> None:
         self._decode = decode
         self.order = MemberOrder(whole)
-        self._walker = TarWalker(self.order.wants)
+        self._walker = TarWalker(self.order.wants, index)
 
     @property
     def problems(self) -> list[Problem]:

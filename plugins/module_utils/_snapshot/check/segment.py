@@ -9,6 +9,7 @@ Tasks and results are dicts for JSON, so that other processes can do them.
 - Every task has path, start and end (bytes of the file, at bounds of chunks) and offset (the first decoded byte).
 - A task that runs in this process may have content: the bytes from start to end. Then no file is read.
 - A V1 task also has pieces: members or parts of them. A V2 task has aligned, least and most.
+- many_subjects is set once there are too many to count.
 - A result has error: None or [id, place, message].
 """
 
@@ -21,14 +22,14 @@ from collections.abc import Iterator
 from typing import Any
 
 from ..._base.files import DATA, open_file
-from ..codec.highway import RecordSpan
 from ..codec.s2 import FrameParser
-from ..data import MOST_BLOCK, TOO_LARGE, Allowance
+from ..data import Allowance
 from ..errors import FormatError
-from ..v1.blocks import COMPRESSED, HASH_SIZE
+from ..v1.blocks import COMPRESSED, Block
+from ..v1.checksums import damaged
 from ..v1.index import BlockIndex
 from ..v2.reader import read_numbers
-from .count_messages import MOST_SUBJECT, Tally, scan_records
+from .count_messages import MOST_SUBJECT, Tally, count_entries, count_records
 from .engine import Engine, choose
 
 #: What a result holds of the segment's head and of its last entry, if that goes on: all that an entry can have before
@@ -67,28 +68,25 @@ def _decoded(task: dict[str, Any], engine: Engine) -> bytes:
 
 
 def _pieces(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]:
-    tally, last, expanded = Tally(), task["least"] - 1, 0
+    tally, expanded = _tally(task), 0
     allowed = Allowance(task["most"])
-    hashed, bad = 0, []
+    hashed, bad = 0, list[int]()
     for piece in task["pieces"]:
         start = piece["offset"] - task["offset"]
         content = data[start : start + piece["size"]]
         if not piece["is_block"]:
             continue
         try:
-            if content.startswith(COMPRESSED):
-                content = _expanded(content, engine, allowed)
-                expanded += len(content)
-            key = piece.get("key")
-            spans: list[RecordSpan] | None = None if key is None else []
-            index = index_of(piece["index"])
-            last = scan_records(content, last + 1, index, tally, task["first_seq"], spans)
-            if spans:
-                hashed += len(spans)
-                bad += engine.bad_records(content, spans, tuple(key))[:_MOST_BAD]
+            block = Block(piece["name"], content, engine, allowed)
+            expanded += len(block.data) if content.startswith(COMPRESSED) else 0
+            found: list[int] = []
+            for batch in count_records(block, index_of(piece["index"]), task["first_seq"], tally):
+                if piece.get("key") is not None:
+                    hashed += len(batch)
+                    found += damaged(batch, tuple(piece["key"]))[: _MOST_BAD - len(found)]
+            bad += found
         except FormatError as error:
-            location = f"member {piece['name']}, byte {error.place}"
-            return {"error": [error.error, location, error.message]}
+            return {"error": [error.error, error.place, error.message]}
     return {"error": None, "tally": tally.hashed().to_json(), "expanded": expanded, "hashed": hashed, "bad": bad}
 
 
@@ -100,24 +98,8 @@ def index_of(content: dict[str, Any] | None) -> BlockIndex | None:
     return BlockIndex(content["first"], content["last"], nodes, content["span"])
 
 
-def _expanded(content: bytes, engine: Engine, allowed: Allowance) -> bytes:
-    """Decompress a block that its store had compressed. The hash of the last record follows the compressed part."""
-    pos = len(COMPRESSED)
-    while content[pos : pos + 1] >= b"\x80":
-        pos += 1
-    parser, block, own = FrameParser(), bytearray(), Allowance(MOST_BLOCK)
-    view = memoryview(content)[pos + 1 : -HASH_SIZE]
-    try:
-        for start in range(0, len(view), _READ):
-            for frame in parser.feed(view[start : start + _READ]):
-                own.take(frame.raw_length, "0")
-                allowed.take(frame.raw_length, "0")
-                block += engine.decode(frame)
-        parser.finish()
-    except FormatError as error:
-        word = error.error if error.error == TOO_LARGE else "v1_record_invalid"
-        raise FormatError(word, f"in a compressed block: {error.message}", "0") from None
-    return bytes(block + content[-HASH_SIZE:])
+def _tally(task: dict[str, Any]) -> Tally:
+    return Tally(subjects=None if task.get("many_subjects") else set())
 
 
 def _entries(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]:
@@ -126,9 +108,9 @@ def _entries(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any
     result: dict[str, Any] = {"error": None, "begin": None, "size": len(data), "head": _packed(data[:MARGIN])}
     if begin is None:
         return result
-    tally = Tally()
+    tally = _tally(task)
     try:
-        pos, ended = engine.scan_entries(data, begin, task["least"], task["most"], tally)
+        pos, ended = count_entries(data, begin, task["least"], task["most"], tally, engine)
     except FormatError as error:
         result["error"] = [error.error, f"decoded byte {offset + int(error.place or 0)}", error.message]
         pos, ended = len(data), False

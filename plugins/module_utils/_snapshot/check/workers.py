@@ -10,10 +10,8 @@ import atexit
 import contextlib
 import hashlib
 import json
-import os
 import queue
 import subprocess
-import sys
 import threading
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -60,13 +58,8 @@ class Worker:
     """A process that runs one task after the other. It ends with this process, because its standard input closes."""
 
     def __init__(self) -> None:
-        path = os.pathsep.join(entry for entry in sys.path if entry)
-        self._process = programs.start(
-            [sys.executable, "-c", _START],
-            stdin=subprocess.PIPE,
-            env={**_KEEP_MEMORY, **os.environ, "PYTHONPATH": path},
-            text=True,
-        )
+        command, env = programs.python(_START)
+        self._process = programs.start(command, {**_KEEP_MEMORY, **env}, stdin=subprocess.PIPE, text=True)
 
     def do(self, task: dict[str, Any]) -> dict[str, Any] | None:
         """Return the result of a task, or None if the process is gone."""
@@ -110,7 +103,7 @@ class Pool:
 
     def submit(self, task: dict[str, Any], engine: Engine) -> Future[dict[str, Any]]:
         """Queue a task."""
-        if engine.threads:
+        if engine.kernels:
             return self._threads.submit(segment.run_task, task, engine)
         return self._threads.submit(self._in_process, task, engine)
 

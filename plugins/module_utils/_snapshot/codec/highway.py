@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import hashlib
 import struct
-from typing import NamedTuple
 
 _MASK = (1 << 64) - 1
 _LOW = (1 << 32) - 1
@@ -20,20 +19,6 @@ MUL0 = (0xDBE6D5D5FE4CCE2F, 0xA4093822299F31D0, 0x13198A2E03707344, 0x243F6A8885
 MUL1 = (0x3BD39E10CB0EF593, 0xC0ACF169B5F18A8C, 0xBE5466CF34E90C6C, 0x452821E638D01377)
 _LANES = struct.Struct("<4Q")
 _PACKET = 32
-_HASH = 8
-# The head of a record: its length, sequence, time, and the size of the subject. Sequence and time are hashed.
-_HASHED_HEAD = slice(4, 20)
-_HEAD = 22
-
-
-class RecordSpan(NamedTuple):
-    """The position and content of a record in a block. size: the whole record. header: whether it has headers."""
-
-    sequence: int
-    start: int
-    size: int
-    subject: int
-    header: bool
 
 
 def key_of(stream: str, block: int) -> tuple[int, ...]:
@@ -44,27 +29,6 @@ def key_of(stream: str, block: int) -> tuple[int, ...]:
 def key_of_text(text: str) -> tuple[int, ...]:
     """Return the hash key that servers make of a name."""
     return _LANES.unpack(hashlib.sha256(text.encode("utf-8", "surrogateescape")).digest())
-
-
-def hashed_part(data: bytes | bytearray, span: RecordSpan) -> bytes | bytearray:
-    """Return the bytes of a record that its checksum covers."""
-    head = data[span.start : span.start + _HEAD][_HASHED_HEAD]
-    body = span.start + _HEAD
-    end = span.start + span.size - _HASH
-    if not span.header:
-        return head + data[body:end]
-    # The checksum does not cover the size of the headers (4 bytes).
-    return head + data[body : body + span.subject] + data[body + span.subject + 4 : end]
-
-
-def bad_records(data: bytes, spans: list[RecordSpan], key: tuple[int, ...]) -> list[int]:
-    """Return the sequences of the records with a wrong checksum."""
-    bad = []
-    for span in spans:
-        end = span.start + span.size
-        if highway64(hashed_part(data, span), key) != int.from_bytes(data[end - _HASH : end], "little"):
-            bad.append(span.sequence)
-    return bad
 
 
 def highway64(data: bytes | bytearray, key: tuple[int, ...]) -> int:

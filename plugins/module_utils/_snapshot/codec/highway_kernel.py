@@ -6,15 +6,17 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Callable
 
-from .compiling import u64
 from .highway import MUL0, MUL1
-from .kernels import copy
+from .kernels import COLUMNS, CONTENT, END, HASH_SIZE, START, SUBJECT, SUBJECT_END, copy
 
-#: Numbers in a row; see hashes.
-COLUMNS = 4
 (M0, M1, M2, M3), (N0, N1, N2, N3) = MUL0, MUL1
+
+
+def u64(value: Any) -> Any:
+    """The compiler replaces this with a cast to an unsigned integer of 64 bits."""
+    raise NotImplementedError(f"{value} can only be converted in compiled code")
 
 
 def zipped(a: Any, b: Any) -> Any:
@@ -104,28 +106,28 @@ def last_packet(room: Any, size: int) -> None:
         clear(room, even, begin + 32)
 
 
-def hashes(data: Any, end: int, rows: Any, count: int, key: Any, room: Any, words: Any, out: Any) -> int:
-    """Write the hash of each record into out. Return 0, or 1 if a record does not fit into data.
+def hashes(data: Any, rows: Any, count: int, key: Any, room: Any, words: Any, sign: int, wrong: Any) -> int:
+    """Write the checksum into each record if sign is set. Otherwise set wrong to 1 for the records with another one.
 
-    - rows: start, size, size of the subject, and whether it has headers.
-    - room, words: the same memory as bytes and as numbers. It is 32 bytes larger than the largest record.
+    room, words: the same memory as bytes and as numbers. It is 32 bytes larger than the largest record.
     """
-    for row in range(count):
-        start, size, subject = rows[row * COLUMNS], rows[row * COLUMNS + 1], rows[row * COLUMNS + 2]
-        # The hash does not cover the size of the headers.
-        gap = 4 if rows[row * COLUMNS + 3] else 0
-        body = 16 + subject
-        total = size - 14 - gap
-        if start < 0 or start + size > end or not 16 <= body <= total:
-            return 1
-        copy(data, start + 4, room, 0, 16)
-        copy(data, start + 22, room, 16, subject)
-        copy(data, start + 22 + subject + gap, room, body, total - body)
+    for index in range(count):
+        row = index * COLUMNS
+        subject, content, end = rows[row + SUBJECT_END] - rows[row + SUBJECT], rows[row + CONTENT], rows[row + END]
+        total = 16 + subject + content
+        copy(data, rows[row + START] + 4, room, 0, 16)
+        copy(data, rows[row + SUBJECT], room, 16, subject)
+        copy(data, end - HASH_SIZE - content, room, 16 + subject, content)
         if total & 31:
             last_packet(room, total)
-        out[row] = hashed(words, total, key)
+        words[0] = hashed(words, total, key)
+        if sign:
+            copy(room, 0, data, end - HASH_SIZE, HASH_SIZE)
+        copy(data, end - HASH_SIZE, room, HASH_SIZE, HASH_SIZE)
+        wrong[index] = 0 if words[0] == words[1] else 1
     return 0
 
 
-#: The functions that the loop calls.
+#: As in kernels.py.
 HELPERS = (zipped, rotated, hashed, clear, last_packet)
+KERNELS: dict[Callable[..., int], str] = {hashes: "BqnQBQnB"}

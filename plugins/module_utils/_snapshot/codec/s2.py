@@ -6,14 +6,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib
 import os
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Callable, Union
+from typing import Any, Callable, Union
 
+from ..._base.accelerators import missed
 from ..data import Allowance, Data, pieces_of
 from ..errors import FormatError
 from .crc32c import crc32c, extend, masked
@@ -27,6 +29,7 @@ _CHECKSUM = 4
 _HEADER = 4
 _SALT = 16
 _MOST_PIECES = 1024
+_WORTH_A_LIBRARY = 4096
 # Larger stored blocks would not restore faster, but readers would need more memory.
 STORED_BLOCK = 1024 * 1024
 #: The largest block of S2, in decoded bytes.
@@ -111,12 +114,20 @@ def decode_frame(frame: Frame, check: bool = True) -> bytes:
         data = bytes(frame.payload)
     else:
         try:
-            data = decode_block(frame.payload)
+            data = _decode_snappy(frame) or decode_block(frame.payload)
         except FormatError as error:
             raise FormatError(error.error, error.message, frame.place) from None
     if check and masked(crc32c(data)) != frame.crc:
         raise _damaged(frame)
     return data
+
+
+def _decode_snappy(frame: Frame) -> bytes:
+    """Decode a block with cramjam. Empty if it has S2's own tags, as most blocks of servers do, or if it is damaged."""
+    if frame.raw_length >= _WORTH_A_LIBRARY and snappy():
+        with contextlib.suppress(Exception):  # cramjam's errors have no narrower built-in base
+            return bytes(snappy().decompress_raw(bytes(frame.payload)))
+    return b""
 
 
 class FrameParser:
@@ -278,21 +289,21 @@ def _chunk(kind: int, data: Buffer, encoded: Buffer) -> bytes:
 
 
 @functools.cache
-def compressor() -> Callable[[Buffer], Buffer] | None:
-    """Return cramjam's Snappy block encoder, or None without that library. Every Snappy block is a valid S2 block."""
+def snappy() -> Any:
+    """Return cramjam's Snappy codec, or None without that library. Every Snappy block is a valid S2 block."""
     try:
-        compress: Callable[[Buffer], Buffer] = importlib.import_module("cramjam").snappy.compress_raw
+        return importlib.import_module("cramjam").snappy
     except (ImportError, AttributeError):
         return None
-    return compress
 
 
 def encode_frames(data: Buffer) -> Iterator[bytes]:
     """Return data as chunks. A chunk is compressed if cramjam is installed and that makes it smaller."""
-    compress = compressor()
+    codec = snappy()
+    missed["cramjam"] += 0 if codec else len(data)
     for pos in range(0, len(data), STORED_BLOCK):
-        block = data[pos : pos + STORED_BLOCK]
-        encoded = compress(block) if compress else block
+        block = bytes(data[pos : pos + STORED_BLOCK])
+        encoded = codec.compress_raw(block) if codec else block
         yield _chunk(COMPRESSED, block, encoded) if len(encoded) < len(block) else stored_frame(block)
 
 

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -14,15 +15,17 @@ from typing import Any, Callable
 
 from ..._base.times import ZERO, parse_ns
 from ..._nats.model import StreamState
+from ..batch import Batch, messages_of, up_to
 from ..codec.s2 import Path, Stop
 from ..errors import FormatError
+from ..ranges import HIGHEST
 from ..reader import Consumer, Snapshot, open_snapshot
 from ..removal import ALL, LIMITS, SUBJECT, Rules, chunks_of, ended_schedule
-from ..v2.reader import Message
-from .reader import Deletions, Moment, last_moment, read_moments, read_tail
+from ..v2.reader import Message, subject_text
+from .reader import Deletions, Moment, last_moment, read_moments, read_tail, scan_tail
 
-#: Reads the candidates from the start, by rising sequence. Its argument says whether their payloads are needed.
-Candidates = Callable[[bool], Iterator[Message]]
+#: Reads the candidates from the start, by rising sequence.
+Candidates = Callable[[], Iterator[Batch]]
 
 
 @dataclass(frozen=True)
@@ -63,55 +66,55 @@ class ChainSnapshot(Snapshot):
         if self.exact or self.last is None:
             return self
 
-        def early(messages: Iterator[Message]) -> Iterator[Message]:
-            return (one for one in messages if one.time_ns <= time_ns)
+        def early(batches: Iterator[Batch]) -> Iterator[Batch]:
+            return (one.during(None, time_ns) for one in batches)
 
         known = self.before.last_seq if self.before else self.after
-        new = (one for one in early(self.new_messages(False, stop)) if one.sequence > known)
-        between = Between(self.config or {}, self.last, time_ns, new, lambda full: early(self._candidates(full, stop)))
+        new = (one.between(known + 1, HIGHEST) for one in early(self.new_batches(stop)))
+        between = Between(self.config or {}, self.last, time_ns, new, lambda: early(self._candidates(stop)))
         records = self.records or ()
         if between.config.get("retention") == "interest":
             records = (*records, *_created_until(time_ns, self.last, {one["name"] for one in records}, known))
         least, least_ns = max((self.least, self.least_ns), (between.reached, between.reached_ns))
         return replace(self, between=between, config=between.config, least=least, least_ns=least_ns, records=records)
 
-    def _stored(self, payloads: bool, stop: Stop) -> Iterator[Message]:
-        """Return every message that the stream had, by rising sequence. See Snapshot.messages.
+    def _stored(self, stop: Stop) -> Iterator[Batch]:
+        """Return every message that the stream had, by rising sequence. See Snapshot.batches.
 
         Between two moments, those that may have been there are returned, and those that came after the wanted time.
         Raises FormatError chain_incomplete if the moment's messages are not all there.
         """
-        candidates = self._candidates(payloads, stop)
+        candidates = self._candidates(stop)
         return self.between.kept(candidates) if self.between else candidates
 
-    def _candidates(self, payloads: bool, stop: Stop) -> Iterator[Message]:
+    def _candidates(self, stop: Stop) -> Iterator[Batch]:
         before, found = self.before, 0
-        known = before.last_seq if before else self.after
-        for message in self._all(payloads, stop):
-            if before is None or message.sequence > known or before.holds(message.sequence):
-                found += 1
-                yield message
+        # The server may have added messages during the backup. They are also in the first increment.
+        for batch in itertools.chain(up_to(super()._stored(stop), self.after), self.new_batches(stop)):
+            if before is not None:
+                batch = batch.between(min(before.first_seq, before.last_seq + 1), HIGHEST).without(before.gone)
+            if batch:
+                found += len(batch)
+                yield batch
         wanted = self.state.messages
         if self.exact and found != wanted and not (stop is not None and stop()):
             raise FormatError("chain_incomplete", f"the message count is {found}, but the stream had {wanted}")
 
-    def _all(self, payloads: bool, stop: Stop) -> Iterator[Message]:
-        for message in super()._stored(payloads, stop):
-            # The server may have added messages during the backup. They are also in the first increment.
-            if message.sequence > self.after:
-                break
-            yield message
-        yield from self.new_messages(payloads, stop)
+    def new_batches(self, stop: Stop, *, counted: bool = False) -> Iterator[Batch]:
+        """Return the messages of the increments, also those that were deleted later.
 
-    def new_messages(self, payloads: bool, stop: Stop) -> Iterator[Message]:
-        """Return the messages of the increments, also those that were deleted later."""
-        after, left = self.after, self.moments
+        counted: the caller knows each sequence that it needs. Then the moments are not parsed.
+        """
+        after, last, left = self.after, self.after, self.moments
         for path in self.tails:
-            for one in read_tail(path, after, payloads, stop):
-                if isinstance(one, Message):
+            for one in scan_tail(path, stop) if counted else read_tail(path, after, stop):
+                if isinstance(one, Batch):
+                    if one.first <= last:
+                        raise FormatError("v2_sequence", f"sequence {one.first} is out of order after {last}")
+                    last = one.last
                     yield one
                     continue
-                after, left = one.last_seq, left - 1
+                after, left = one.last_seq if isinstance(one, Moment) else after, left - 1
                 if not left:
                     return
 
@@ -165,6 +168,7 @@ def open_chain(
         index=base.index,
         tombstones=base.tombstones,
         known=known,
+        signed_as=base.signed_as,
         knows_deleted=base.knows_deleted or before is not None,
         least=least,
         least_ns=_last_time(before.state if before else base.state) if least else 0,
@@ -235,10 +239,11 @@ class Between:
     """
 
     def __init__(
-        self, config: dict[str, Any], later: Moment, time_ns: int, new: Iterable[Message], candidates: Candidates
+        self, config: dict[str, Any], later: Moment, time_ns: int, new: Iterable[Batch], candidates: Candidates
     ) -> None:
         self.config, self.reached, self.reached_ns = config, 0, 0
         self._rules, self._later, self._time_ns = Rules.of(config), later, time_ns
+        self._certain = later.held
         # Messages before these sequences were replaced: all, and those of a subject.
         self._replaced, self._replaced_in = 0, dict[str, int]()
         # How many messages each subject, and the stream, have more than their limits allow.
@@ -248,42 +253,54 @@ class Between:
             # Also those that came and went are not later than that.
             self.reached, self.reached_ns = later.last_seq, last_ns
         if self._rules.objects:
-            self._find_replaced_objects(candidates(True), written)
+            self._find_replaced_objects(messages_of(one.with_subjects(written) for one in candidates()))
         if any(getattr(self._rules, name) != getattr(Rules.of(later.config), name) for name in LIMITS):
-            self._raise_limits(candidates(False), written)
+            self._raise_limits(candidates(), written)
         if self._rules.max_msgs_per_subject and written:
-            counts = Counter(one.subject for one in self.kept(candidates(False)) if one.subject in written)
+            counts = Counter(
+                subject_text(name) for one in self.kept(candidates()) for name in one.with_subjects(written).subjects
+            )
             self._surplus_in = counts - Counter(dict.fromkeys(counts, self._rules.max_msgs_per_subject))
         if (self._rules.max_msgs or self._rules.max_bytes) and written:
-            messages, size = self._totals(self.kept(candidates(False)))
+            messages, size = self._totals(self.kept(candidates()))
             self._surplus = messages - (self._rules.max_msgs or messages)
             self._surplus_bytes = size - (self._rules.max_bytes or size)
 
-    def kept(self, candidates: Iterable[Message]) -> Iterator[Message]:
+    def kept(self, candidates: Iterable[Batch]) -> Iterator[Batch]:
         """Return the candidates that the stream can have had together. The oldest doubtful ones make room."""
         surplus_in, surplus, surplus_bytes = self._surplus_in.copy(), self._surplus, self._surplus_bytes
-        for message in candidates:
-            if self._later.holds(message.sequence):
-                yield message
-            elif self._went(message):
-                continue
-            elif surplus_in[message.subject] > 0:
+
+        def goes(message: Message) -> bool:
+            nonlocal surplus, surplus_bytes
+            if self._went(message):
+                return True
+            if surplus_in[message.subject] > 0:
                 surplus_in[message.subject] -= 1
-            elif surplus > 0 or surplus_bytes > 0:
+                return True
+            if surplus > 0 or surplus_bytes > 0:
                 surplus, surplus_bytes = surplus - 1, surplus_bytes - self._rules.size(message)
-            else:
-                yield message
+                return True
+            return False
+
+        return filter(None, (one.dropping(goes, one.without(self._certain)) for one in candidates))
 
     def _went(self, message: Message) -> bool:
         replaced = message.sequence < max(self._replaced, self._replaced_in.get(message.subject, 0))
         return replaced or self._rules.expired(message, self._time_ns)
 
-    def _read_new(self, new: Iterable[Message]) -> set[str]:
+    def _read_new(self, new: Iterable[Batch]) -> set[bytes]:
         """Note what the new messages replaced, and return their subjects."""
-        written, later = set(), Rules.of(self._later.config)
+        written = set[bytes]()
+        for batch in filter(None, new):
+            self.reached, self.reached_ns = batch.stamp(-1)
+            written.update(batch.subjects)
+            if batch.may_have_header(b"Nats-Rollup", b"Nats-Schedule"):
+                self._note_replaced(batch.messages(payloads=False))
+        return written
+
+    def _note_replaced(self, new: Iterable[Message]) -> None:
+        later = Rules.of(self._later.config)
         for message in new:
-            self.reached, self.reached_ns = message.sequence, message.time_ns
-            written.add(message.subject)
             rollup = self._rules.rollup(message.header) or later.rollup(message.header)
             if rollup == ALL:
                 self._replaced = message.sequence
@@ -292,27 +309,24 @@ class Between:
             schedule = ended_schedule(message.header) if later.schedules else ""
             if schedule:
                 self._replaced_in[schedule] = message.sequence
-        return written
 
-    def _find_replaced_objects(self, candidates: Iterable[Message], written: set[str]) -> None:
+    def _find_replaced_objects(self, candidates: Iterable[Message]) -> None:
         """The data of an object goes with the last message that describes it."""
         old, current = set[str](), set[str]()
         for message in candidates:
-            if message.subject in written:
-                (old if self._went(message) else current).add(chunks_of(message.subject, message.payload))
+            (old if self._went(message) else current).add(chunks_of(message.subject, message.payload))
         self._replaced_in.update(dict.fromkeys(old - current - {""}, self.reached))
 
-    def _raise_limits(self, candidates: Iterable[Message], written: set[str]) -> None:
+    def _raise_limits(self, candidates: Iterable[Batch], written: set[bytes]) -> None:
         """If the certain messages break a limit that was changed, the change came before the wanted time."""
-        counts, messages, size, oldest = Counter[str](), 0, 0, 0
+        counts, messages, size, oldest = Counter[bytes](), 0, 0, 0
         ages = dataclasses.replace(self._rules, ttl=False)
-        for message in candidates:
-            if self._later.holds(message.sequence):
-                if message.subject in written:
-                    counts[message.subject] += 1
-                messages, size = messages + 1, size + self._rules.size(message)
-                if not oldest and ages.expired(message, self._time_ns):
-                    oldest = self._time_ns - message.time_ns
+        for batch in (one.among(self._certain) for one in candidates):
+            counts.update(batch.with_subjects(written).subjects)
+            messages, size = messages + len(batch), size + batch.totals().size(in_memory=ages.in_memory)
+            if ages.max_age and not oldest:
+                old = batch.during(None, self._time_ns - ages.max_age).messages(payloads=False)
+                oldest = next((self._time_ns - one.time_ns for one in old if ages.expired(one, self._time_ns)), 0)
         for name, need in zip(LIMITS, (oldest, messages, size, max(counts.values(), default=0))):
             was, now = getattr(self._rules, name), getattr(Rules.of(self._later.config), name)
             if 0 < was < need and not 0 < now <= was:
@@ -322,8 +336,8 @@ class Between:
             self.config = {key: value for key, value in self.config.items() if key != "discard_new_per_subject"}
         self._rules = Rules.of(self.config)
 
-    def _totals(self, messages: Iterable[Message]) -> tuple[int, int]:
+    def _totals(self, batches: Iterable[Batch]) -> tuple[int, int]:
         count = size = 0
-        for message in messages:
-            count, size = count + 1, size + self._rules.size(message)
+        for batch in batches:
+            count, size = count + len(batch), size + batch.totals().size(in_memory=self._rules.in_memory)
         return count, size

@@ -16,11 +16,15 @@ from ..._base import shapes as s
 from ..._base.files import DATA, open_file
 from ..._base.shapes import check, parse_json
 from ..._nats.model import StreamState
+from ..batch import Batch
+from ..check.engine import choose
+from ..codec.kernels import START
 from ..codec.s2 import FrameParser, Path, Stop, decode_frame, frames_of
-from ..data import MOST_METADATA, Data, allowance
+from ..data import MOST_METADATA, Data, allowance, size_of
 from ..errors import FormatError
 from ..ranges import Ranges
-from ..v2.reader import MAGIC, Entry, EntryParser, Message, Other, Sieve, subject_text, write_entry
+from ..v2.reader import MAGIC, Entry, EntryParser, write_entry
+from ..v2.scanner import EntryScanner
 
 _READ = 256 * 1024
 NAME = b"moment"
@@ -47,35 +51,42 @@ _CONTENT = s.record(
 )
 
 
-def read_tail(
-    path: Path, after: int | None = None, payloads: bool = True, stop: Stop = None
-) -> Iterator[Message | Moment]:
-    """Return the messages and moments of a file in order. after: the last sequence before the file, if known.
+def scan_tail(path: Data, stop: Stop = None) -> Iterator[Batch | Entry]:
+    """Return the messages of a file, and its moments as unparsed entries.
 
     Every block is decoded and its checksum compared. Raises FormatError for damage, and OSError.
     """
-    parser = EntryParser(payloads=payloads)
-    last, count, ended = after, 0, False
+    scanner, last, ended = EntryScanner(choose(size_of(path))), 0, False
     for frame in frames_of(path, stop, allowance(path, 0)):
-        for entry in parser.feed(decode_frame(frame)):
-            ended = not entry.sequence
-            if entry.sequence:
-                if last is not None and entry.sequence <= last:
-                    raise _invalid(f"sequence {entry.sequence} is out of order after {last}", entry.place)
-                last = entry.sequence
-                count += 1
-                subject, header = subject_text(entry.name), entry.header or b""
-                yield Message(last, entry.time_ns, subject, header, entry.payload_size, entry.payload)
-                continue
-            if entry.name != NAME:
-                raise _invalid("an entry is neither a message nor a recovery point", entry.place)
-            moment = Moment.load(entry)
-            _check(moment, after, last, count, entry.place)
-            after = last = moment.last_seq
-            count = 0
-            yield moment
-    if not ended and not (stop is not None and stop()):
+        for one in scanner.feed(frame):
+            ended = not isinstance(one, Batch)
+            if isinstance(one, Batch):
+                if one.first <= last:
+                    message = f"sequence {one.first} is out of order after {last}"
+                    raise FormatError("v2_sequence", message, scanner.place(one.rows[START]))
+                last = one.last
+            elif one.name != NAME:
+                raise _invalid("an entry is neither a message nor a recovery point", one.place)
+            yield one
+    if (scanner.rest or not ended) and not (stop is not None and stop()):
         raise _invalid("the file does not end with a recovery point", "end of the file")
+
+
+def read_tail(path: Data, after: int | None = None, stop: Stop = None) -> Iterator[Batch | Moment]:
+    """The same with parsed moments, which must fit the messages. after: the last sequence before the file, if known."""
+    last, count, number = after, 0, 1
+    for one in scan_tail(path, stop):
+        location = f"incremental backup {number}"
+        if isinstance(one, Batch):
+            if last is not None and one.first <= last:
+                raise _invalid(f"sequence {one.first} is out of order after {last}", location)
+            last, count = one.last, count + len(one)
+            yield one
+            continue
+        moment = Moment.load(one)
+        _check(moment, after, last, count, location)
+        after, last, count, number = moment.last_seq, moment.last_seq, 0, number + 1
+        yield moment
 
 
 def _check(moment: Moment, after: int | None, last: int | None, count: int, location: str) -> None:
@@ -97,26 +108,8 @@ def _invalid(message: str, location: str) -> FormatError:
 
 
 def read_moments(path: Data, after: int | None = None, stop: Stop = None) -> Iterator[Moment]:
-    """Return the moments of a file in order. It reads and checks the same as read_tail, but faster."""
-    others, number, last = list[Other](), 0, after or 0
-    sieve = Sieve(others=others)
-    for frame in frames_of(path, stop, allowance(path, 0)):
-        sieve.feed(decode_frame(frame))
-        for one in others:
-            number += 1
-            location = f"incremental backup {number}"
-            (entry,) = EntryParser().feed(MAGIC + one.data)
-            if entry.name != NAME:
-                raise _invalid("an entry is neither a message nor a recovery point", location)
-            if one.messages and one.first <= last:
-                raise _invalid(f"sequence {one.first} is out of order after {last}", location)
-            moment = Moment.load(entry)
-            _check(moment, after, one.last if one.messages else last, one.messages, location)
-            after = last = moment.last_seq
-            yield moment
-        others.clear()
-    if not (number and sieve.complete) and not (stop is not None and stop()):
-        raise _invalid("the file does not end with a recovery point", "end of the file")
+    """Return only the moments of read_tail."""
+    return (one for one in read_tail(path, after, stop) if isinstance(one, Moment))
 
 
 def last_moment(path: Path, position: int) -> Moment:

@@ -7,22 +7,19 @@
 from __future__ import annotations
 
 import heapq
-import itertools
 from collections.abc import Iterator
-from dataclasses import replace
 from typing import Any, BinaryIO, NamedTuple
 
-from ..check.engine import choose
-from ..codec.s2 import Decode, Stop
-from ..codec.signing import WORTH_COMPILING, Signer
+from ..batch import Batch, up_to
+from ..codec.s2 import Stop
 from ..errors import FormatError
 from ..increments.chain import ChainSnapshot
-from ..ranges import Ranges
+from ..ranges import HIGHEST, Ranges
 from ..reader import Consumer, Snapshot
 from ..v1.writer import V1Writer
-from ..v2.reader import Message
+from ..v2.scanner import as_entries, batch_of
 from ..v2.writer import V2Writer
-from .splice import can_copy, can_copy_v1, copy, copy_v1
+from .splice import can_copy, copy
 from .stream_meta import StreamMeta
 
 # Bytes by which the states of the consumers may grow while the messages are written.
@@ -36,61 +33,42 @@ class Part(NamedTuple):
     kept: Ranges
     offset: int = 0
 
-    def messages(self, decode: Decode, stop: Stop) -> Iterator[Message]:
+    def batches(self, stop: Stop) -> Iterator[Batch]:
         """Return them with their new sequences."""
-        snapshot, kept, offset = replace(self.snapshot, decode=decode), self.kept, self.offset
+        snapshot, kept, offset = self
         if not kept:
             return
         if isinstance(snapshot, ChainSnapshot) and kept.first > snapshot.after and snapshot.edit is None:
-            found = snapshot.new_messages(True, stop)
+            found = snapshot.new_batches(stop)
         else:
-            found = snapshot.messages(True, stop)
-        last = kept.last
-        for one in itertools.takewhile(lambda one: one.sequence <= last, found):
-            if one.sequence in kept:
-                yield Message(one.sequence + offset, *one[1:]) if offset else one
+            found = snapshot.batches(stop)
+        for batch in filter(None, (one.among(kept) for one in up_to(found, kept.last))):
+            yield as_entries(batch, offset) if offset else batch
 
 
 class Combiner:
     """Writes into an empty file. Add the parts by rising sequences, then call finish.
 
-    v1: as in `cut.rewrite`. consumers: about those that finish gets. size: about the bytes of all messages. All methods
-    raise FormatError and OSError.
+    v1: as in `cut.rewrite`. consumers: about those that finish gets. All methods raise FormatError and OSError.
     """
 
-    def __init__(
-        self, file: BinaryIO, consumers: tuple[Consumer, ...], time_ns: int, v1: StreamMeta | None, size: int
-    ) -> None:
-        self._v1, self._size = v1, size
-        signer = Signer(0) if size >= WORTH_COMPILING else None
-        self._writer = V1Writer(file, v1, time_ns, signer) if v1 else V2Writer(file, consumers, time_ns, _SPARE)
+    def __init__(self, file: BinaryIO, consumers: tuple[Consumer, ...], time_ns: int, v1: StreamMeta | None) -> None:
+        self._v1 = v1
+        self._writer = V1Writer(file, v1, time_ns) if v1 else V2Writer(file, consumers, time_ns, _SPARE)
 
     def add(self, part: Part, stop: Stop) -> None:
         """Write a part. Its blocks are copied where that is possible."""
-        snapshot, kept, offset = part
-        writer = self._writer
-        if not kept:
-            return
-        if not offset and isinstance(writer, V2Writer) and can_copy(snapshot):
-            _require(copy(snapshot, kept, writer, stop), kept.count)
-        elif not offset and isinstance(writer, V1Writer) and self._blocks_fit(part, writer):
-            _require(copy_v1(snapshot, kept, writer, choose(self._size).decode, stop), kept.count)
+        if part.kept and not part.offset and can_copy(part.snapshot, self._v1):
+            _require(copy(part.snapshot, part.kept, self._writer, stop), part.kept.count)
         else:
             self.interleave((part,), stop)
 
-    def _blocks_fit(self, part: Part, writer: V1Writer) -> bool:
-        index, first = part.snapshot.index, part.kept.first
-        if index is None or self._v1 is None or not can_copy_v1(part.snapshot, self._v1):
-            return False
-        numbers = [number for number, block in index.blocks.items() if block.last >= first]
-        return bool(numbers) and writer.can_follow(min(numbers), first)
-
     def interleave(self, parts: tuple[Part, ...], stop: Stop) -> None:
-        """Write parts whose sequences lie between each other, message by message."""
+        """Write parts whose sequences lie between each other."""
         found = 0
-        for message in heapq.merge(*(part.messages(choose(self._size).decode, stop) for part in parts)):
-            self._writer.message(message)
-            found += 1
+        for batch in _merged([part.batches(stop) for part in parts]):
+            self._writer.batch(batch)
+            found += len(batch)
         _require(found, sum(part.kept.count for part in parts))
 
     def has_room(self, consumers: tuple[Consumer, ...]) -> bool:
@@ -100,6 +78,16 @@ class Combiner:
     def finish(self, state: dict[str, Any], consumers: tuple[Consumer, ...]) -> None:
         """Write the state of the stream and its consumers."""
         self._writer.finish(state, consumers)
+
+
+def _merged(sources: list[Iterator[Batch]]) -> Iterator[Batch]:
+    """Only batches that overlap are merged message by message."""
+    heads = [next(one, None) for one in sources]
+    while waiting := [one for one in heads if one]:
+        end = min(one.last for one in waiting)
+        due = [part for one in waiting if (part := one.between(0, end))]
+        yield due[0] if len(due) == 1 else batch_of(heapq.merge(*(one.messages() for one in due)), due[0].engine)
+        heads = [(head and head.between(end + 1, HIGHEST)) or next(rest, None) for head, rest in zip(heads, sources)]
 
 
 def _require(found: int, wanted: int) -> None:

@@ -79,7 +79,7 @@ def _v1(blocks: Blocks, snapshot: Snapshot, consumers: Sequence[Consumer], time_
             # Servers accept the members in any order. An edit has to replace at least one byte.
             yield Edit(0, 1, added + bytes(decode_frame(frame)[:1]))
             added = b""
-        for member in walker.feed(frame.raw_length, lambda frame=frame: decode_frame(frame)):  # type: ignore[misc]
+        for member in walker.feed(frame.raw_length, lambda frame=frame: blocks.decode(frame)):  # type: ignore[misc]
             # A member with a long name has more than one header.
             begin, end = end, member.offset + member.size + -member.size % TAR_BLOCK
             name = owner(member.name)

@@ -11,19 +11,17 @@ from typing import Any, BinaryIO
 
 from ..._base.times import ZERO, format_ns
 from ..._nats.model import StreamState
-from ..._nats.subjects import matches
+from ..batch import Batch
 from ..codec.s2 import Stop
 from ..reader import Consumer, Snapshot
-from ..sources import parse_source
+from ..sources import HEADER, parse_source
 from ..v1.writer import V1Writer
-from ..v2.reader import Message
 from ..v2.writer import V2Writer
 from .selection import Selection
-from .splice import can_splice, can_splice_v1, splice, splice_v1
+from .splice import can_copy, known_state, splice
 from .stream_meta import StreamMeta
 
 _MOST_KNOWN = 100_000
-_RECORD, _HEADER_SIZE = 30, 4
 
 
 @dataclass(frozen=True)
@@ -50,12 +48,10 @@ class _Counter:
 
     def __init__(self, snapshot: Snapshot, selection: Selection) -> None:
         self._selection = selection
-        self._known: dict[str, bool] = {}
-        self.unmatched = frozenset((*selection.subjects, *selection.exclude))
+        self.unmatched = {*selection.subjects, *selection.exclude}
         state = snapshot.state
         self.messages = self.bytes = 0
-        self.first: Message | None = None
-        self.last: Message | None = None
+        self.first: tuple[int, int] | None = None
         self.largest = (0, 0)
         self.copied: dict[str, tuple[int, int]] = {}
         self._partial = not selection.everything
@@ -65,35 +61,20 @@ class _Counter:
         self._reached = self._reached_ns = 0
         self._end_ts = state.last_ts or ZERO
 
-    def wants(self, message: Message) -> bool:
-        """Return whether the next message is selected. If so, count it."""
-        if not self._selection.before_end(message):
-            return False
-        self._reached, self._reached_ns = message.sequence, message.time_ns
-        parsed = parse_source(message.header) if self._partial and message.header else None
-        if parsed and len(self.copied) < _MOST_KNOWN:
-            self.copied[parsed[0]] = parsed[1].sequence, message.sequence
-        if not self._selection.after_begin(message) or not self._takes(message.subject):
-            return False
-        size = message.payload_size + len(message.header)
-        self.messages += 1
-        subject = len(message.subject.encode("utf-8", "surrogateescape"))
-        self.bytes += size + subject + _RECORD + (_HEADER_SIZE if message.header else 0)
-        self.first = self.first or message
-        self.last = message
-        if size > self.largest[0]:
-            self.largest = size, message.sequence
-        return True
-
-    def _takes(self, subject: str) -> bool:
-        found = self._known.get(subject)
-        if found is None:
-            found = self._selection.takes(subject)
-            if self.unmatched:
-                self.unmatched = frozenset(one for one in self.unmatched if not matches(subject, one))
-            if len(self._known) < _MOST_KNOWN:
-                self._known[subject] = found
-        return found
+    def selected(self, batch: Batch) -> Batch:
+        """Count and return the selected ones of the next messages."""
+        if not (batch := self._selection.before_end(batch)):
+            return batch
+        self._reached, self._reached_ns = batch.stamp(-1)
+        for message in batch.messages(payloads=False) if self._partial and batch.may_have_header(HEADER) else ():
+            if (parsed := parse_source(message.header)) and len(self.copied) < _MOST_KNOWN:
+                self.copied[parsed[0]] = parsed[1].sequence, message.sequence
+        if batch := self._selection.of(batch, self.unmatched):
+            totals = batch.totals()
+            self.messages, self.bytes = self.messages + totals.messages, self.bytes + totals.size()
+            self.first = self.first or batch.stamp(0)
+            self.largest = totals.largest if totals.largest[0] > self.largest[0] else self.largest
+        return batch
 
     @property
     def last_seq(self) -> int:
@@ -107,12 +88,12 @@ class _Counter:
 
     def state(self) -> StreamState:
         """The content of state.json."""
-        last, first = self.last_seq, self.first.sequence if self.first else self.last_seq + 1
+        last, first = self.last_seq, self.first[0] if self.first else self.last_seq + 1
         return StreamState(
             messages=self.messages,
             bytes=self.bytes,
             first_seq=first,
-            first_ts=format_ns(self.first.time_ns if self.first else 0),
+            first_ts=format_ns(self.first[1] if self.first else 0),
             last_seq=last,
             last_ts=self._last_ts(last),
             num_deleted=max(0, last - first + 1 - self.messages),
@@ -152,12 +133,10 @@ def rewrite(
     counter = _Counter(snapshot, selection)
     waiting = {int(number) for one in snapshot.consumers for key in _LISTS for number in one.state.get(key) or {}}
     kept: set[int] = set()
-    for message in snapshot.messages(payloads=writer is not None, stop=stop):
-        if counter.wants(message):
-            if message.sequence in waiting:
-                kept.add(message.sequence)
-            if writer is not None:
-                writer.message(message)
+    for batch in map(counter.selected, snapshot.batches(stop)):
+        kept.update(waiting.intersection(batch.sequences) if waiting else ())
+        if writer is not None:
+            writer.batch(batch)
     state = counter.state()
     consumers, moved, left_out = [], [], []
     for consumer in snapshot.consumers:
@@ -176,24 +155,25 @@ def rewrite(
     state = state.replace(consumer_count=len(consumers))
     form = "V1" if v1 else "V2"
     return Rewritten(
-        state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest, form, counter.copied, counter.unmatched
+        state,
+        tuple(consumers),
+        tuple(moved),
+        tuple(left_out),
+        counter.largest,
+        form,
+        counter.copied,
+        frozenset(counter.unmatched),
     )
 
 
 def _spliced(snapshot: Snapshot, file: BinaryIO, time_ns: int, stop: Stop, v1: StreamMeta | None) -> Rewritten | None:
-    """Write the whole snapshot by copying, or return None if it has to be read message by message."""
-    consumers = snapshot.consumers
-    if v1 is None and can_splice(snapshot):
-        writer = V2Writer(file, consumers, time_ns)
-        state = splice(snapshot, writer, stop)
-        writer.finish(state, consumers)
-    elif v1 is not None and can_splice_v1(snapshot, v1):
-        consumers = tuple(one for one in consumers if _fits_v1(one, snapshot))
-        older = V1Writer(file, v1, time_ns)
-        state = splice_v1(snapshot, older, stop)
-        older.finish(state, consumers)
-    else:
+    """Write the whole snapshot by copying, or return None if it has to be decoded completely."""
+    if not (known_state(snapshot) and can_copy(snapshot, v1)):
         return None
+    consumers = tuple(one for one in snapshot.consumers if v1 is None or _fits_v1(one, snapshot))
+    writer = V1Writer(file, v1, time_ns) if v1 else V2Writer(file, consumers, time_ns)
+    state = splice(snapshot, writer, stop)
+    writer.finish(state, consumers)
     return Rewritten(StreamState(state, consumer_count=len(consumers)), consumers, (), (), None, "V1" if v1 else "V2")
 
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ..._base.files import DATA, open_file
+from ..check.engine import sparse_decoder
 from ..codec.s2 import Frame, FrameParser, decode_frame, frames_of, stored_frames
 from ..v1.reader import TarWalker
 from ..v2.reader import CONSUMER_PREFIX, EntryOrder, EntryParser, subject_text
@@ -37,7 +38,7 @@ class Blocks:
     """Reads the blocks of a file, and remembers where each one is."""
 
     def __init__(self, path: str) -> None:
-        self._path = path
+        self._path, self.decode = path, sparse_decoder()
         self._starts = [0]
         self._places: list[tuple[int, int]] = []
 
@@ -109,7 +110,7 @@ def _read_v2(blocks: Blocks) -> _Found:
 def _read_v1(blocks: Blocks) -> _Found:
     walker = TarWalker(lambda name, size: min(size, _MOST_META) if _CONSUMER_META.fullmatch(name) else 0)
     for frame in blocks:
-        for member in walker.feed(frame.raw_length, lambda frame=frame: decode_frame(frame)):  # type: ignore[misc]
+        for member in walker.feed(frame.raw_length, lambda frame=frame: blocks.decode(frame)):  # type: ignore[misc]
             found = _CONSUMER_META.fullmatch(member.name)
             if found is not None:
                 yield found[1], member.head, member.offset

@@ -9,10 +9,11 @@ from __future__ import annotations
 import typing as t
 from dataclasses import dataclass
 
-from ..._nats.subjects import matches
+from ..._nats.subjects import matching
+from ..ranges import HIGHEST
 
 if t.TYPE_CHECKING:
-    from ..v2.reader import Message
+    from ..batch import Batch
 
 
 @dataclass(frozen=True)
@@ -34,19 +35,20 @@ class Selection:
         """Whether all messages are selected."""
         return self == Selection()
 
-    def after_begin(self, message: Message) -> bool:
-        """Return whether a message is not before the first wanted moment."""
-        if self.since_seq is not None and message.sequence < self.since_seq:
-            return False
-        return self.since_ns is None or message.time_ns >= self.since_ns
+    def before_end(self, batch: Batch) -> Batch:
+        """Return the messages that are not after the last wanted moment."""
+        return batch.between(0, HIGHEST if self.until_seq is None else self.until_seq).during(None, self.until_ns)
 
-    def before_end(self, message: Message) -> bool:
-        """Return whether a message is not after the last wanted moment."""
-        if self.until_seq is not None and message.sequence > self.until_seq:
-            return False
-        return self.until_ns is None or message.time_ns <= self.until_ns
-
-    def takes(self, subject: str) -> bool:
-        """Return whether the subject is selected."""
-        wanted = not self.subjects or any(matches(subject, pattern) for pattern in self.subjects)
-        return wanted and not any(matches(subject, pattern) for pattern in self.exclude)
+    def of(self, batch: Batch, unmatched: set[str] | None = None) -> Batch:
+        """Return the selected messages. A filter that matches one in the selected time is removed from unmatched."""
+        batch = self.before_end(batch).between(self.since_seq or 0, HIGHEST).during(self.since_ns, None)
+        if not (batch and (self.subjects or self.exclude)):
+            return batch
+        present = set(batch.subjects)
+        wanted = set() if self.subjects else present.copy()
+        for patterns, apply in ((self.subjects, wanted.update), (self.exclude, wanted.difference_update)):
+            for pattern in patterns:
+                apply(found := matching(present, pattern))
+                if found and unmatched:
+                    unmatched.discard(pattern)
+        return batch if len(wanted) == len(present) else batch.with_subjects(wanted)

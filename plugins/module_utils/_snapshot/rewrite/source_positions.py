@@ -8,9 +8,11 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..batch import Batch
 from ..reader import Snapshot
-from ..sources import Copied, parse_source, with_position
+from ..sources import HEADER, Copied, parse_source, with_position
 from ..v2.reader import Message
+from ..v2.scanner import batch_of
 
 if t.TYPE_CHECKING:
     from ..codec.s2 import Stop
@@ -21,13 +23,18 @@ class _SetBack(Snapshot):
     inner: Snapshot | None = None
     ends: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
 
-    def messages(self, payloads: bool = True, stop: Stop = None) -> t.Iterator[Message]:
-        for message in self.inner.messages(payloads, stop) if self.inner else ():
-            parsed = parse_source(message.header) if message.header else None
-            end = self.ends.get(parsed[0]) if parsed else None
-            if parsed and end is not None and parsed[1].sequence > end:
-                message = message._replace(header=with_position(message.header, Copied(end, parsed[1].identity)))
-            yield message
+    def batches(self, stop: Stop = None) -> t.Iterator[Batch]:
+        for batch in self.inner.batches(stop) if self.inner else ():
+            yield (
+                batch_of(map(self._edited, batch.messages()), batch.engine) if batch.may_have_header(HEADER) else batch
+            )
+
+    def _edited(self, message: Message) -> Message:
+        parsed = parse_source(message.header) if message.header else None
+        end = self.ends.get(parsed[0]) if parsed else None
+        if parsed and end is not None and parsed[1].sequence > end:
+            return message._replace(header=with_position(message.header, Copied(end, parsed[1].identity)))
+        return message
 
 
 def set_back(snapshot: Snapshot, ends: t.Mapping[str, int], last_seq: int) -> Snapshot:

@@ -9,15 +9,20 @@ It is msgs/index.db. Servers before 2.10 write one for each block instead, msgs/
 
 from __future__ import annotations
 
+import contextlib
 import struct
+from array import array
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Callable
 
 from ..._base.times import format_ns
+from ..batch import Batch
+from ..check.engine import PYTHON, Engine
+from ..codec.kernels import skip_subjects
 from ..codec.varint import read_uvarint, read_varint
-from ..data import MOST_MEMBERS, MOST_SUBJECTS
-from .reader import ERASED, decode_index
+from ..data import MOST_INDEX, MOST_MEMBERS
+from .reader import ERASED, INDEX_HEAD, decode_index
 
 _SET_MAGIC = 22
 _SET_HEAD = struct.Struct("<BBII")
@@ -26,6 +31,9 @@ _WORDS = {1: 64, 2: 32}
 # The number of the last block, the hash of its last record, and the hash of the file.
 _LAST_HASH = _CLOSING_HASH = 8
 _HEAD_NUMBERS = 6
+_IS_LIVE = bytes.maketrans(b"01", b"\x01\x00")
+# With more sequences for each record, single lookups are cheaper than a table of all.
+_MAX_SPARSENESS = 100
 _BLOCK_HEAD = bytes((22, 1))
 
 
@@ -47,6 +55,20 @@ class BlockIndex:
         base = sequence - sequence % self.span
         return not self.deleted.get(base, 0) >> (sequence - base) & 1
 
+    def live(self, batch: Batch, first_seq: int) -> Batch:
+        """Return the messages that exist and are not deleted. first_seq: of the stream."""
+        batch = batch.between(max(self.first, first_seq), self.last)
+        if not (batch and self.deleted):
+            return batch
+        bases = range(batch.first - batch.first % self.span, batch.last + 1, self.span)
+        if len(bases) * self.span > _MAX_SPARSENESS * len(batch):
+            return batch.where(map(self.holds, batch.sequences))
+        bits = "".join(f"{self.deleted.get(base, 0):0{self.span}b}"[::-1] for base in bases)
+        flags = bits.encode().translate(_IS_LIVE)
+        if batch.last - batch.first < len(batch):
+            return batch.where(flags[batch.first - bases.start : batch.last + 1 - bases.start])
+        return batch.where(map(flags.__getitem__, map(bases.start.__rsub__, batch.sequences)))
+
 
 @dataclass(frozen=True)
 class StreamIndex:
@@ -62,30 +84,64 @@ class StreamIndex:
         found = self.blocks.get(block)
         return found is not None and sequence >= self.first_seq and found.holds(sequence)
 
+    def of(self, block: int) -> BlockIndex:
+        """Return a block's index. It is empty if the block was removed meanwhile."""
+        return self.blocks.get(block, BlockIndex(1, 0))
+
     def task(self, block: int) -> dict[str, Any]:
-        """Return a block's index for JSON. If the block was removed meanwhile, its index is empty."""
-        found = self.blocks.get(block, BlockIndex(1, 0))
+        """The same for JSON."""
+        found = self.of(block)
         deleted = {str(base): f"{bits:x}" for base, bits in found.deleted.items()}
         return {"first": found.first, "last": found.last, "deleted": deleted, "span": found.span}
 
 
-def decode_blocks(data: bytes) -> StreamIndex:
-    """Decode msgs/index.db, versions 1 to 4. Raises ValueError for other content."""
-    state = decode_index(data)
-    version, pos = data[1], 2
-    end = len(data) - _CLOSING_HASH
-    try:
-        for number in range(_HEAD_NUMBERS):
-            # The two times are signed numbers, with the same length.
-            pos = (read_varint if number in (3, 5) else read_uvarint)(data, pos)[1]
-        subjects, pos = _skip_subjects(data, pos, version, end)
-        blocks, pos = _blocks(data, pos, version, end)
-        pos = read_uvarint(data, pos)[1] + _LAST_HASH
-    except (IndexError, struct.error):
-        raise ValueError("the index is truncated") from None
-    if pos != end:
-        raise ValueError("the index has an unexpected length")
-    return StreamIndex(state["first_seq"], state["last_seq"], subjects, blocks)
+class IndexReader:
+    """Takes msgs/index.db, versions 1 to 4, in pieces. It skips the subjects, of which a bucket has millions."""
+
+    def __init__(self, engine: Engine = PYTHON) -> None:
+        self._engine = engine
+        self._head, self._rest = b"", bytearray()
+        self._subjects, self._left = 0, array("q", (0,))
+        self._need = 0
+
+    def feed(self, data: bytes) -> None:
+        """Damage raises nothing here: `finish` reports it."""
+        if len(self._rest) <= MOST_INDEX:
+            self._rest += data
+            if len(self._rest) >= self._need:
+                with contextlib.suppress(IndexError, ValueError):
+                    self._skip()
+                # Doubling keeps the work linear while nothing can be skipped.
+                self._need = 2 * len(self._rest)
+
+    def _skip(self) -> None:
+        rest = self._rest
+        if not self._head:
+            pos = 2
+            for _number in range(_HEAD_NUMBERS):
+                pos = read_uvarint(rest, pos)[1]
+            self._subjects, pos = _counted(rest, pos, 1 << 63)
+            self._head, self._left[0] = bytes(rest[:pos]), self._subjects
+            del rest[:pos]
+        if self._left[0]:
+            given = bytes(rest), len(rest), self._head[1], self._left
+            del rest[: self._engine.run("skip_subjects", *given) if self._engine.kernels else skip_subjects(*given)]
+
+    def finish(self) -> tuple[StreamIndex, dict[str, Any]]:
+        """Return the index and the stream's state. Raises ValueError for other content."""
+        state = decode_index(self._head or bytes(self._rest[:INDEX_HEAD]))
+        try:
+            self._skip()
+            if self._left[0] or len(self._rest) > MOST_INDEX:
+                raise ValueError("the index declares more entries than its size or the limit allows")
+            data, end = bytes(self._rest), len(self._rest) - _CLOSING_HASH
+            blocks, pos = _blocks(data, 0, self._head[1], end)
+            pos = read_uvarint(data, pos)[1] + _LAST_HASH
+        except (IndexError, struct.error):
+            raise ValueError("the index is truncated") from None
+        if pos != end:
+            raise ValueError("the index has an unexpected length")
+        return StreamIndex(state["first_seq"], state["last_seq"], self._subjects, blocks), state
 
 
 @dataclass(frozen=True)
@@ -96,10 +152,10 @@ class EarlyIndex:
     state: dict[str, Any]
 
 
-def decode_early(index: bytes, of_blocks: Mapping[int, bytes]) -> EarlyIndex:
+def decode_early(index: IndexReader, of_blocks: Mapping[int, bytes]) -> EarlyIndex:
     """Decode msgs/index.db, or else the msgs/<n>.idx by their numbers. Raises ValueError for other content."""
     if not of_blocks:
-        return EarlyIndex(decode_blocks(index), decode_index(index))
+        return EarlyIndex(*index.finish())
     blocks: dict[int, BlockIndex] = {}
     messages, end = 0, (0, 0)
     for number, data in of_blocks.items():
@@ -133,22 +189,10 @@ def _block_index(data: bytes) -> tuple[BlockIndex, int, int]:
     return block, messages, last_ns
 
 
-def _counted(data: bytes, pos: int, end: int, most: int = 1 << 32) -> tuple[int, int]:
+def _counted(data: bytes | bytearray, pos: int, end: int, most: int = 1 << 32) -> tuple[int, int]:
     count, pos = read_uvarint(data, pos)
     if count > min(end - pos, most):
         raise ValueError("the index declares more entries than its size or the limit allows")
-    return count, pos
-
-
-def _skip_subjects(data: bytes, pos: int, version: int, end: int) -> tuple[int, int]:
-    count, pos = _counted(data, pos, end, MOST_SUBJECTS)
-    for _subject in range(count):
-        size, pos = _counted(data, pos, end)
-        if not size:
-            continue
-        total, pos = read_uvarint(data, pos + size)
-        for _number in range(2 if total > 1 or version >= 4 else 1):
-            pos = read_uvarint(data, pos)[1]
     return count, pos
 
 

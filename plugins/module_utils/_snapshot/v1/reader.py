@@ -12,6 +12,7 @@ from typing import Any, Callable, NamedTuple
 
 from ..._base.shapes import parse_json
 from ..._base.times import format_ns
+from ..codec.kernels import MAX_RECORD
 from ..codec.varint import read_uvarint, read_varint
 from ..data import MOST_BLOCK, MOST_CONFIG, MOST_MEMBERS, TOO_LARGE, Metadata, too_large
 from ..errors import FormatError
@@ -19,7 +20,6 @@ from ..report import ERROR, WARNING, Problem, SnapshotConsumer
 
 _MOST_META = 8 * 1024 * 1024
 _MOST_STATE = 1024 * 1024
-_MOST_INDEX = 32 * 1024 * 1024
 _MOST_POSITIONS = 16 * 1024 * 1024
 _MOST_ERROR = 500
 # The fixed part of a record, and a very long subject.
@@ -51,7 +51,7 @@ RECORD_HEAD = struct.Struct("<IQqH")
 HAS_HEADER = 1 << 31
 ERASED = 1 << 63
 TOMBSTONE = 1 << 62
-MAX_RECORD = 32 * 1024 * 1024
+INDEX = "msgs/index.db"
 
 
 # ------------------------------------------------------------
@@ -64,7 +64,7 @@ MAX_RECORD = 32 * 1024 * 1024
 class MemberOrder:
     """Takes the members of a V1 snapshot in order, decodes the needed ones and notes problems.
 
-    With whole, it reads the whole index and all consumers. Then unread lists the other members as (name, number or None
+    With whole, it reads all consumers completely. Then unread lists the other members as (name, number or None
     if it is not a message block, offset in the tar, bytes).
 
     early_index: an index came before its blocks. It may be out of date, so the state is then unknown.
@@ -72,7 +72,6 @@ class MemberOrder:
 
     def __init__(self, whole: bool = False) -> None:
         self.unread: list[tuple[str, int | None, int, int]] = []
-        self.index = b""
         self.index_version = 0
         self.early_index = False
         self._whole = whole
@@ -94,7 +93,7 @@ class MemberOrder:
         if name == "errors.txt":
             return _MOST_ERROR
         if name == "msgs/index.db":
-            return min(size, _MOST_INDEX) if self._whole else INDEX_HEAD
+            return INDEX_HEAD
         if name.endswith("meta.inf"):
             return min(size, _MOST_META)
         if name.endswith("/o.dat"):
@@ -140,7 +139,7 @@ class MemberOrder:
             return
         if number is not None:
             self.unread.append((member.name, number, member.offset, member.size))
-        elif member.size > len(member.head):
+        elif member.size > len(member.head) and member.name != INDEX:
             begin = member.offset + len(member.head)
             self.unread.append((member.name, None, begin, member.size - len(member.head)))
 
@@ -216,7 +215,6 @@ class MemberOrder:
         try:
             self.state = decode_index(member.head)
             self.index_version = member.head[1]
-            self.index = member.head
         except ValueError as error:
             self._problem("state_unreadable", member.name, f"cannot read the stream state: {error}", WARNING)
 
@@ -272,14 +270,13 @@ class TarWalker:
 
     - wants: called with (name, size) for each member. It returns how many bytes of the content to keep, and may raise
       FormatError.
-    - sink: called with (name, piece) for the other content, in order. Without it, blocks without wanted content are
-      skipped.
+    - index: gets the content of msgs/index.db piece by piece. Blocks without wanted content are skipped.
     """
 
-    def __init__(self, wants: Callable[[str, int], int], sink: Callable[[str, memoryview], None] | None = None) -> None:
+    def __init__(self, wants: Callable[[str, int], int], index: Callable[[bytes], None] | None = None) -> None:
         self.offset = 0
         self._wants = wants
-        self._sink = sink
+        self._index = index
         self._content = 0
         self._phase = _HEADER
         self._got = bytearray()
@@ -296,7 +293,7 @@ class TarWalker:
         Raises FormatError not_an_archive (the first header is invalid), tar_header_invalid, tar_member_unsafe and
         trailing_data, and the errors of wants and decode.
         """
-        if self._skip >= raw_length and (self._sink is None or not self._content):
+        if self._skip >= raw_length and not self._content:
             self._skip -= raw_length
             self.offset += raw_length
             return []
@@ -310,7 +307,7 @@ class TarWalker:
                 self.offset += end - pos
                 break
             taken = min(self._need - len(self._got), end - pos)
-            self._got += data[pos : pos + taken]
+            self._got += memoryview(data)[pos : pos + taken]
             pos += taken
             self.offset += taken
             if len(self._got) == self._need:
@@ -318,12 +315,17 @@ class TarWalker:
                 pos = self._pass_over(data, pos)
         return members
 
+    @property
+    def collects(self) -> bool:
+        """Whether the next bytes belong to the requested head of a member."""
+        return self._phase == _CONTENT
+
     def _pass_over(self, data: bytes, pos: int) -> int:
-        """Return the position after the rest of a member's content and padding. The content goes to the sink."""
+        """Return the position after the rest of a member's content and padding."""
         moved = min(self._skip, len(data) - pos)
         taken = min(self._content, moved)
-        if taken and self._sink is not None:
-            self._sink(self._member.name, memoryview(data)[pos : pos + taken])
+        if taken and self._index is not None:
+            self._index(data[pos : pos + taken])
         self._content -= taken
         self._skip -= moved
         self.offset += moved
@@ -363,7 +365,9 @@ class TarWalker:
     def _emit(self, head: bytes, members: list[Member]) -> None:
         members.append(self._member._replace(head=head))
         size = self._member.size
-        self._content = size - len(head)
+        if self._index is not None and self._member.name == INDEX:
+            self._index(head)
+            self._content = size - len(head)
         self._skip = size + -size % _BLOCK - len(head)
         self._expect(_HEADER, _BLOCK)
 

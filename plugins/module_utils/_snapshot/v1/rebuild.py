@@ -21,8 +21,9 @@ from ..codec.s2 import Stop
 from ..data import MOST_TOMBSTONES, Data, too_large
 from ..errors import FormatError
 from ..removal import Rules
-from .blocks import Record, block_number, parsed
+from .blocks import Record, read_blocks, records_of
 from .index import BlockIndex, EarlyIndex, StreamIndex
+from .reader import ERASED, TOMBSTONE
 
 _SPAN = 2048
 #: As many sets of deleted sequences as fit into the largest index that is read.
@@ -80,7 +81,7 @@ class _Live:
 
 class _Rebuild:
     def __init__(self, path: Data, early: EarlyIndex, rules: Rules, stop: Stop, known: int) -> None:
-        self._read = functools.partial(parsed, path, stop, known)
+        self._read = functools.partial(read_blocks, path, stop, known)
         self._stop = stop
         self._early, self._index = early, early.index
         self._rules = rules
@@ -112,25 +113,22 @@ class _Rebuild:
     def _events(self) -> list[_Event]:
         """What happened after the index was written, in order. Servers append only to their last block."""
         events: list[_Event] = []
-        newest = max(self._index.blocks, default=0)
-        for parser, records in self._read():
-            if (block_number(parser.name) or 0) < newest:
-                continue
-            for record in records:
-                events += map(_Event, parser.tombstones)
-                parser.tombstones.clear()
-                if record.sequence > self._index.last_seq:
-                    events.append(_Event(record.sequence, record.subject, record.size))
-            events += map(_Event, parser.tombstones)
-            parser.tombstones.clear()
+        for block, record in self._all(max(self._index.blocks, default=0)):
+            if record.sequence & TOMBSTONE:
+                events.append(_Event(record.sequence & ~TOMBSTONE))
+            elif record.is_message and record.sequence > self._index.last_seq:
+                events.append(_Event(record.sequence, record.subject, record.size))
             if len(events) > MOST_TOMBSTONES:
-                raise too_large(f"its index is more than {MOST_TOMBSTONES} records behind", parser.name)
+                raise too_large(f"its index is more than {MOST_TOMBSTONES} records behind", f"msgs/{block}.blk")
         return events
 
+    def _all(self, first_block: int = 0) -> Iterator[tuple[int, Record]]:
+        for block in self._read():
+            for batch in block.records() if block.number >= first_block else ():
+                yield from ((block.number, record) for record in records_of(batch))
+
     def _records(self) -> Iterator[Record]:
-        for parser, records in self._read():
-            block = block_number(parser.name) or 0
-            yield from (record for record in records if self._counts(block, record.sequence))
+        return (one for block, one in self._all() if one.is_message and self._counts(block, one.sequence))
 
     def _replay(self, events: list[_Event]) -> None:
         """Apply the limits after each new message, in the order of a server."""
@@ -162,24 +160,21 @@ class _Rebuild:
         first: Record | None = None
         end = self._index.last_seq, parse_ns(self._early.state["last_ts"])
         messages = size = found = 0
-        for parser, records in self._read():
-            block = block_number(parser.name) or 0
-            for record in records:
-                if not self._counts(block, record.sequence):
-                    continue
-                found += record.sequence <= self._index.last_seq
-                end = max(end, (record.sequence, record.time_ns))
-                if record.sequence in self._removed or (not first and expired and record.time_ns <= expired):
+        for block, record in self._all():
+            sequence = record.sequence & ~(ERASED | TOMBSTONE)
+            if record.sequence & TOMBSTONE:
+                end = max(end, (sequence, end[1]))
+            elif not record.is_message:
+                found += bool(record.sequence & ERASED) and self._index.holds(block, sequence)
+                end = (sequence, record.time_ns or end[1]) if sequence > end[0] else end
+            elif self._counts(block, sequence):
+                found += sequence <= self._index.last_seq
+                end = max(end, (sequence, record.time_ns))
+                if sequence in self._removed or (not first and expired and record.time_ns <= expired):
                     continue
                 first = first or record
                 messages, size = messages + 1, size + record.size
-                blocks.add(block, record.sequence, parser.name)
-            found += sum(self._index.holds(block, sequence) for sequence in parser.erasures)
-            parser.erasures.clear()
-            if parser.erased[0] > end[0]:
-                end = parser.erased[0], parser.erased[1] or end[1]
-            end = max((end, *((sequence, end[1]) for sequence in parser.tombstones)))
-            parser.tombstones.clear()
+                blocks.add(block, sequence)
         state: dict[str, Any] = {
             "messages": messages,
             "bytes": size,
@@ -200,7 +195,7 @@ class _Blocks:
         self._deleted: dict[int, dict[int, int]] = {}
         self._sets = 0
 
-    def add(self, block: int, sequence: int, member: str) -> None:
+    def add(self, block: int, sequence: int) -> None:
         gap = self._last.get(block, sequence) + 1
         self._first.setdefault(block, sequence)
         self._last[block] = sequence
@@ -209,7 +204,7 @@ class _Blocks:
             base = gap - gap % _SPAN
             self._sets += base not in deleted
             if self._sets > _MOST_SETS:
-                raise too_large("its message blocks skip too many sequences", f"member {member}")
+                raise too_large("its message blocks skip too many sequences", f"member msgs/{block}.blk")
             width = min(sequence, base + _SPAN) - gap
             deleted[base] = deleted.get(base, 0) | ((1 << width) - 1) << (gap - base)
             gap += width

@@ -9,20 +9,25 @@ It has no msgs/index.db. Servers then build the index from the message blocks.
 
 from __future__ import annotations
 
-from array import array
 from typing import Any, BinaryIO
 
 from ..._base.times import parse_ns
+from ..batch import Batch
+from ..check.engine import choose
+from ..codec.frame_writer import FrameWriter, Source
 from ..codec.highway import key_of
-from ..codec.s2 import S2_IDENTIFIER, Frame, salt, stored_frames
-from ..codec.signing import HASH, Signer
+from ..codec.kernels import HASH_SIZE, MIN_RECORD
+from ..codec.s2 import S2_IDENTIFIER, Buffer, salt
+from ..errors import FormatError
 from ..reader import Consumer
 from ..rewrite.stream_meta import StreamMeta
-from ..v2.reader import Message
+from .blocks import Block
+from .checksums import damaged, signed
 from .encode import TAR_BLOCK, encode_consumer_positions, meta_members, tar_member
 from .reader import ERASED, HAS_HEADER, RECORD_HEAD
 
-_ROOM = bytes(HASH)
+# In plain Python, checksums take so many times as long as reading the same bytes.
+_SIGNING_COST = 8
 #: Servers keep one block in memory at a time, and write at most 8 MiB into one.
 _BLOCK = 4 * 1024 * 1024
 # A server notes each missing sequence inside a block. Between blocks, missing sequences cost nothing.
@@ -30,115 +35,128 @@ _MOST_GAP = 100_000
 
 
 class V1Writer:
-    """Writes into an empty file, from start to end. Call message for each message, then finish.
+    """Writes into an empty file, from start to end. Call batch as often as needed, then finish.
 
-    One message block is in memory. S2 blocks are stored without compression, which every reader accepts.
+    One message block is in memory. Checksums depend on the stream's name and the block's number. Records keep theirs
+    where both can stay.
     """
 
-    def __init__(self, file: BinaryIO, meta: StreamMeta, time_ns: int, signer: Signer | None = None) -> None:
-        self._file = file
+    def __init__(self, file: BinaryIO, meta: StreamMeta, time_ns: int) -> None:
+        self._file, self.frames = file, FrameWriter(file)
         self._stream = meta.config["name"]
         self._time_ns = time_ns
-        self._signer = signer or Signer()
-        self._number = 0
+        #: The number of the last block so far.
+        self.last_block = 0
         self._last = 0
-        self._pieces: list[bytes] = []
-        self._rows = array("q")
-        self._size = 0
-        self._signed = b""
+        # The open block has either copied records, or new ones without checksums.
+        self._copied: list[tuple[Buffer, Source | None]] = []
+        self._new = bytearray()
         self._file.write(S2_IDENTIFIER + salt())
         created = {"Created": meta.created} if meta.created else {}
         self._members(meta_members("", self._stream, {**created, **meta.config}))
 
-    def message(self, message: Message) -> None:
-        """Write the next message. Sequences must rise."""
-        sequence, time_ns, text, header, _size, payload = message
-        if self._size >= _BLOCK or sequence > self._last + _MOST_GAP:
-            self._flush()
-        self._last = sequence
-        subject = text.encode("utf-8", "surrogateescape")
-        self._record(sequence, time_ns, subject, header, payload or b"")
+    def batch(self, batch: Batch, *, unchecked: bool = False) -> None:
+        """Write the next messages. Sequences must rise. Raises FormatError if V1 cannot hold one.
 
-    @property
-    def last_block(self) -> int:
-        """The number of the last block so far."""
-        return self._number + bool(self._size)
-
-    def can_follow(self, number: int, first: int) -> bool:
-        """Return whether records of this block can come next, from a sequence on. Their checksums have its number."""
-        continues = bool(self._signed) and not self._size and first <= self._last + _MOST_GAP
-        return number > self.last_block or (number == self.last_block and continues)
-
-    def records(self, number: int, last: int, data: bytes) -> None:
-        """Write some records of a block from another snapshot of this stream. More of the same block may follow."""
-        if number != self._number:
-            self._flush()
-        self._number, self._last = number, last
-        self._signed += data
+        unchecked: keep checksums without comparing them, as for a block that is copied undecoded.
+        """
+        if not batch:
+            return
+        number = batch.block or 0 if batch.stream == self._stream else 0
+        if number and number >= self.last_block and not unchecked and damaged(batch, key_of(self._stream, number)):
+            number = 0  # without an index, a server drops the rest of a block after a wrong checksum
+        if number > self.last_block:
+            self._open(number)
+        elif not (number == self.last_block and self._copied and batch.first <= self._last + _MOST_GAP):
+            for part in _without_gaps(batch):
+                self._append(part.first, _encoded(part))
+                self._last = part.last
+            return
+        self._copied += batch.pieces()
+        self._last = batch.last
 
     def begin_block(self, number: int, last: int, size: int) -> None:
         """Begin a message block from another snapshot of this stream, which keeps its number. last: its last message.
 
-        Give its content to data and frame, then call end_block.
+        Give its content to `frames`, then call end_block.
         """
-        self._flush()
-        self._number, self._last = number, last
-        self._write(tar_member(f"msgs/{number}.blk", size, self._time_ns))
-
-    def data(self, data: bytes) -> None:
-        """Write a part of a block."""
-        self._write(data)
-
-    def frame(self, frame: Frame) -> None:
-        """Write a part of a block that is already encoded."""
-        self._file.writelines(frame.whole)
+        self._open(number)
+        self._last = last
+        self.frames.write(tar_member(f"msgs/{number}.blk", size, self._time_ns))
 
     def end_block(self, size: int) -> None:
         """End a block of this size."""
-        self._write(bytes(-size % TAR_BLOCK))
+        self.frames.write(bytes(-size % TAR_BLOCK))
 
     def finish(self, state: dict[str, Any], consumers: tuple[Consumer, ...]) -> None:
         """Write what comes after the messages. state: of the stream, with last_seq and last_ts."""
         self._flush()
         if state["last_seq"] > self._last:
             # The stream's last messages were deleted. An erased record keeps their place, and the time of the last one.
-            self._record(state["last_seq"] | ERASED, parse_ns(state["last_ts"]), b"", b"", b"")
+            self._append(
+                state["last_seq"], _record(state["last_seq"] | ERASED, parse_ns(state["last_ts"]), b"", b"", b"")
+            )
             self._flush()
         for one in consumers:
             place = f"obs/{one.name}/"
             members = meta_members(place, f"{self._stream}/{one.name}", {"Name": one.name, **one.config})
             self._members([*members, (f"{place}o.dat", encode_consumer_positions(one.state, self._time_ns))])
-        self._write(bytes(2 * TAR_BLOCK))
+        self.frames.write(bytes(2 * TAR_BLOCK))
+        self.frames.flush()
         self._file.flush()
 
-    def _record(self, sequence: int, time_ns: int, subject: bytes, header: bytes, payload: bytes) -> None:
-        size = RECORD_HEAD.size + len(subject) + len(payload) + HASH
-        if header:
-            size += 4 + len(header)
-            head = RECORD_HEAD.pack(size | HAS_HEADER, sequence, time_ns, len(subject))
-            self._pieces += (head, subject, len(header).to_bytes(4, "little"), header, payload, _ROOM)
-        else:
-            self._pieces += (RECORD_HEAD.pack(size, sequence, time_ns, len(subject)), subject, payload, _ROOM)
-        self._rows.extend((self._size, size, len(subject), 1 if header else 0))
-        self._size += size
+    def _open(self, number: int) -> None:
+        self._flush()
+        self.last_block = number
+
+    def _append(self, first: int, records: Buffer) -> None:
+        if not 0 < len(self._new) < _BLOCK or first > self._last + _MOST_GAP:
+            self._open(self.last_block + 1)
+        self._new += records
 
     def _flush(self) -> None:
-        if self._signed:
-            self._members([(f"msgs/{self._number}.blk", self._signed)])
-            self._signed = b""
-        if not self._size:
-            return
-        self._number += 1
-        block = bytearray().join(self._pieces)
-        self._signer.sign(block, self._rows, key_of(self._stream, self._number))
-        self._members([(f"msgs/{self._number}.blk", block)])
-        self._pieces, self._rows, self._size = [], array("q"), 0
+        name, pieces, self._copied = f"msgs/{self.last_block}.blk", self._copied, []
+        if self._new:
+            block = Block(name, bytes(self._new), choose(len(self._new) * _SIGNING_COST))
+            self._new = bytearray()
+            pieces = [(signed(block, key_of(self._stream, self.last_block)), None)]
+        if pieces:
+            self._member(name, pieces)
 
-    def _members(self, members: list[tuple[str, bytes]] | list[tuple[str, bytearray]]) -> None:
-        parts: list[bytes | bytearray] = []
+    def _members(self, members: list[tuple[str, bytes]]) -> None:
         for name, content in members:
-            parts += (tar_member(name, len(content), self._time_ns), content, bytes(-len(content) % TAR_BLOCK))
-        self._write(b"".join(parts))
+            self._member(name, [(content, None)])
 
-    def _write(self, data: bytes) -> None:
-        self._file.writelines(stored_frames(data))
+    def _member(self, name: str, pieces: list[tuple[Buffer, Source | None]]) -> None:
+        size = sum(len(piece) for piece, _source in pieces)
+        self.frames.write(tar_member(name, size, self._time_ns))
+        for piece, source in pieces:
+            self.frames.write(piece, source)
+        self.end_block(size)
+
+
+def _without_gaps(batch: Batch) -> list[Batch]:
+    if batch.last - batch.first <= _MOST_GAP:
+        return [batch]
+    found = batch.sequences
+    cuts = [index for index in range(1, len(found)) if found[index] > found[index - 1] + _MOST_GAP]
+    return [batch.spans((span,)) for span in zip((0, *cuts), (*cuts, len(found)))]
+
+
+def _encoded(batch: Batch) -> Buffer:
+    if batch.engine.kernels:
+        out = batch.engine.buffer(batch.extent + len(batch) * (MIN_RECORD + 4))
+        size = batch.engine.run("to_records", batch.data, batch.rows, len(batch), batch.trailer, out)
+        if size >= 0:
+            return memoryview(out)[:size]
+    return b"".join(map(_record, batch.sequences, batch.times, batch.subjects, *batch.contents()))
+
+
+def _record(sequence: int, time_ns: int, subject: bytes, header: bytes, payload: bytes) -> bytes:
+    if len(subject) >> 16:
+        raise FormatError("v1_record_invalid", f"the subject of message {sequence} is too long for V1")
+    framed = len(header).to_bytes(4, "little") + header if header else b""
+    size = (MIN_RECORD + len(subject) + len(framed) + len(payload)) | (HAS_HEADER if header else 0)
+    return b"".join(
+        (RECORD_HEAD.pack(size, sequence, time_ns, len(subject)), subject, framed, payload, bytes(HASH_SIZE))
+    )

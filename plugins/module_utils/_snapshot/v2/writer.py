@@ -9,9 +9,12 @@ from __future__ import annotations
 import json
 from typing import Any, BinaryIO
 
-from ..codec.s2 import PADDING, S2_IDENTIFIER, STORED_BLOCK, Frame, encode_stored, salt, stored_frames
+from ..batch import Batch
+from ..codec.frame_writer import FrameWriter
+from ..codec.s2 import PADDING, S2_IDENTIFIER, STORED_BLOCK, encode_stored, salt
 from ..reader import Consumer
-from .reader import CONSUMER_PREFIX, MAGIC, STATE_NAME, Message, write_entry
+from .reader import CONSUMER_PREFIX, MAGIC, STATE_NAME, write_entry
+from .scanner import as_entries
 
 _MOST_PADDING = (1 << 24) - 1
 _FRAME_HEAD = 8
@@ -28,10 +31,9 @@ def consumer_entry(consumer: Consumer, time_ns: int) -> bytes:
 
 
 class V2Writer:
-    """Writes into an empty file that can seek. Call message for each message, then finish.
+    """Writes into an empty file that can seek. Call batch as often as needed, then finish.
 
-    consumers: their JSON, and spare bytes more, must be at least as long as that of the consumers for finish. Blocks
-    are stored without compression, which every reader accepts.
+    consumers: their JSON, and spare bytes more, must be at least as long as that of the consumers for finish.
     """
 
     def __init__(self, file: BinaryIO, consumers: tuple[Consumer, ...], time_ns: int, spare: int = 0) -> None:
@@ -42,8 +44,7 @@ class V2Writer:
         blocks = head // STORED_BLOCK + 1
         self._room = len(S2_IDENTIFIER) + head + blocks * _FRAME_HEAD + _LEAST_PADDING
         self._file.write(bytes(self._room) + salt())
-        self._pieces: list[bytes] = []
-        self._size = 0
+        self.frames = FrameWriter(file)
 
     def _size_of(self, consumers: tuple[Consumer, ...]) -> int:
         return sum(len(consumer_entry(one, self._time_ns)) for one in consumers)
@@ -52,27 +53,15 @@ class V2Writer:
         """Return whether finish can write these consumers."""
         return self._size_of(consumers) <= self._for_consumers
 
-    def message(self, message: Message) -> None:
-        """Write the next message. Sequences must rise."""
-        subject = message.subject.encode("utf-8", "surrogateescape")
-        self.data(write_entry(subject, message.time_ns, message.sequence, message.header, message.payload or b""))
-
-    def data(self, data: bytes) -> None:
-        """Write messages, or parts of them, that are already encoded."""
-        self._pieces.append(data)
-        self._size += len(data)
-        if self._size >= STORED_BLOCK:
-            self._flush()
-
-    def frame(self, frame: Frame) -> None:
-        """Write a block of encoded messages as it is."""
-        self._flush()
-        self._file.writelines(frame.whole)
+    def batch(self, batch: Batch) -> None:
+        """Write the next messages. Sequences must rise."""
+        for piece, source in as_entries(batch).pieces():
+            self.frames.write(piece, source)
 
     def finish(self, state: dict[str, Any], consumers: tuple[Consumer, ...]) -> None:
         """Write the end marker, then the head. Raises ValueError if the consumers are longer than announced."""
-        self._pieces.append(write_entry(b"", 0, 0, b"", b""))
-        self._flush()
+        self.frames.write(write_entry(b"", 0, 0, b"", b""))
+        self.frames.flush()
         entries = [consumer_entry(one, self._time_ns) for one in consumers]
         content = json.dumps({**state, "consumer_count": len(entries)}, separators=(",", ":")).encode()
         head = b"".join((MAGIC, write_entry(STATE_NAME, self._time_ns, 0, b"", content), *entries))
@@ -90,8 +79,3 @@ class V2Writer:
             self._file.write(bytes(size - _LEAST_PADDING))
             left -= size
         self._file.flush()
-
-    def _flush(self) -> None:
-        data = b"".join(self._pieces)
-        self._file.writelines(stored_frames(data))
-        self._pieces, self._size = [], 0
