@@ -110,7 +110,7 @@ async def test_a_busy_bucket(running: Any, history: int) -> None:
 
     async def write() -> None:
         while len(points) < 15:
-            subject = f"S.{rng.randrange(2, rng.choice([20, 2 * KEYS]))}"
+            subject = f"S.{rng.randrange(2, rng.choice([5, 2 * KEYS]))}"
             stored[json.loads((await client.request(subject, b"x", timeout=10)).data)["seq"]] = subject
 
     writing = asyncio.ensure_future(write())

@@ -33,8 +33,6 @@ _ADDED = LONGEST_SUBJECT + 512
 Reader = t.Union[BatchReader, PushReader, SingleReader]
 # How often to ask again while consumers are created or deleted.
 _TRIES = 10
-# The server counts a bucket's keys for each batch, and blocks its writers meanwhile. An open consumer does that once.
-_MANY_SUBJECTS = 100_000
 #: Returns the stream and what is deleted in it. It gets what is known of the stream.
 Observe = t.Callable[[StreamInfo], t.Awaitable[tuple[StreamInfo, Ranges]]]
 
@@ -142,7 +140,11 @@ class _Tail:
 
     async def follow(self, info: StreamInfo) -> None:
         self.extend(info)
-        await self.reader.reach(info.last_seq)
+        if isinstance(self.reader, SingleReader):
+            await self.reader.read(Ranges.span(max(self.position + 1, info.state.first_seq), info.last_seq))
+            self.intake.absent(info.last_seq)
+        else:
+            await self.reader.reach(info.last_seq)
         await self.intake.release()
 
     async def pause(self) -> None:
@@ -158,8 +160,8 @@ def _readers(
         yield SingleReader(js, info, intake)
         return
     keeps = info.config.get("retention", "limits") == "limits"
-    short = info.state.last_seq - before.last <= _SHORT
-    short &= not (is_aged(info, limits) and (info.state.get("num_subjects") or 0) > _MANY_SUBJECTS)
+    # A tracker must see values before they are overwritten. And the server counts a bucket's keys for each batch.
+    short = info.state.last_seq - before.last <= _SHORT and not is_aged(info, limits)
     batches = info.config.get("allow_direct") and js.line.batched_gets and room >= _ADDED
     if batches and (short or not keeps):
         yield BatchReader(js, info, intake)

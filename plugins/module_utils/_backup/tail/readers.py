@@ -487,8 +487,7 @@ class SingleReader:
     """Reads one stream."""
 
     def __init__(self, js: JetStream, info: StreamInfo, intake: Intake) -> None:
-        self._js, self._name, self._intake = js, info.name, intake
-        self._window = request_window(info)
+        self._js, self._info, self._intake = js, info, intake
 
     async def reach(self, sequence: int, head: Head | None = None) -> None:
         """Read what lives at `head` up to this sequence. Without a head, do nothing. Raises TailError."""
@@ -499,22 +498,24 @@ class SingleReader:
         count = live.count
         if count > max(_MOST, _SMALL_SHARE * head.info.state.messages):
             raise TailError(
-                self._name,
+                self._info.name,
                 f"there are too many new messages ({count:,}) to read individually, and no consumer can read them.",
             )
-        present = live.each()
-        while wanted := [each for _number, each in zip(range(self._window), present)]:
-            began = time.monotonic()
-            answers = await asyncio.gather(*(self._js.message(self._name, each) for each in wanted))
+        await self.read(live)
+        self._intake.absent(sequence)
+
+    async def read(self, wanted: Ranges) -> None:
+        """Read those of these messages that exist."""
+        began = time.monotonic()
+        async for messages in request_messages(self._js, self._info, wanted, payload=True):
             slow = time.monotonic() - began > MOMENT
             self._intake.doubt()
-            for found in answers:
-                if found is not None:
-                    self._intake.take(as_message(found))
+            for message in messages:
+                self._intake.take(message)
                 if slow:
                     self._intake.doubt()
             await self._intake.release()
-        self._intake.absent(sequence)
+            began = time.monotonic()
 
     async def more(self) -> None:
         """Nothing to do: it is not known which messages there are."""
@@ -523,9 +524,30 @@ class SingleReader:
         """Nothing to do."""
 
 
-def request_window(info: StreamInfo) -> int:
-    """How many messages may be requested at the same time."""
-    return max(1, min(_WINDOW, _BYTES // (info.bytes // max(info.state.messages, 1) + 1)))
+async def request_messages(
+    js: JetStream, info: StreamInfo, wanted: Ranges, *, payload: bool
+) -> t.AsyncIterator[list[Message]]:
+    """Yield the wanted messages that the stream's leader has, some at a time. A long gap costs few requests."""
+    window = max(1, min(_WINDOW, _BYTES // (info.bytes // max(info.state.messages, 1) + 1)))
+    runs = iter(wanted)
+    run, position, depth = next(runs, None), 0, window
+    while run:
+        asked, skips = list[int](), False
+        while run and len(asked) < window and not skips:
+            rest, most = range(max(run[0], position + 1), run[1] + 1), min(depth, window - len(asked))
+            asked += rest[:most]
+            skips = bool(rest[most:])
+            run = run if skips else next(runs, None)
+        if not asked:
+            return
+        # Within a longer range, the last request is for the next message that exists.
+        answers = await asyncio.gather(
+            *(js.message(info.name, one, next_of=">" * (skips and one == asked[-1]), payload=payload) for one in asked)
+        )
+        if messages := [as_message(one) for one in answers if one and one.sequence in wanted]:
+            yield messages
+        position = answers[-1].sequence if answers[-1] else wanted.last if skips else asked[-1]
+        depth = min(2 * depth, window) if position == asked[-1] else max(depth // 4, 1)
 
 
 def as_message(found: StoredMessage) -> Message:

@@ -18,7 +18,7 @@ from ..._nats.model import StreamInfo, is_queue
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.v2.reader import Message
 from .model import TailError
-from .readers import as_message, read_pushed, request_window
+from .readers import read_pushed, request_messages
 
 #: Gets the messages that a scan finds, in order. Their payloads may be missing.
 Found = t.Callable[[t.Sequence[Message]], None]
@@ -115,28 +115,12 @@ async def scan(
 
 
 async def probe(js: JetStream, info: StreamInfo, wanted: Ranges, found: Found | None = None) -> Ranges:
-    """Request these messages from the stream's leader, and return the deleted ones. A long gap costs one request."""
+    """Request these messages from the stream's leader, and return the deleted ones."""
     if not wanted:
         return wanted
-    gaps, window, runs = Gaps(wanted.first, wanted.last, found), request_window(info), iter(wanted)
-    run, position, depth = next(runs, None), 0, min(8, window)
-    while run:
-        asked, skips = list[int](), False
-        while run and len(asked) < window and not skips:
-            rest = range(max(run[0], position + 1), run[1] + 1)
-            asked += rest[:depth]
-            skips = bool(rest[depth:])
-            run = run if skips else next(runs, None)
-        if not asked:
-            break
-        # Within a longer range, the last request is for the next message that exists.
-        answers = await asyncio.gather(
-            *(js.message(info.name, one, next_of=">" * (skips and one == asked[-1]), payload=False) for one in asked)
-        )
-        if messages := [as_message(one) for one in answers if one and one.sequence in wanted]:
-            gaps.take(*messages)
-        position = answers[-1].sequence if answers[-1] else wanted.last if skips else asked[-1]
-        depth = min(2 * depth, window) if position == asked[-1] else max(depth // 2, 1)
+    gaps = Gaps(wanted.first, wanted.last, found)
+    async for messages in request_messages(js, info, wanted, payload=False):
+        gaps.take(*messages)
     return wanted.common(gaps.finish())
 
 

@@ -7,6 +7,8 @@
 The tracker collects sequences that are certainly deleted, so the rest is a superset of the stream. If that superset is
 as large as the server's message count, it is the stream. A deletion counts for a response only if it was observed
 before the request, or if an earlier message implies it. Predictions only choose which messages to request.
+
+The reverse is a proof too: the messages that a complete scan finds after the response are a subset of the stream.
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ from __future__ import annotations
 import asyncio
 import bisect
 import itertools
+import time
 import typing as t
 import weakref
 
@@ -41,8 +44,12 @@ _CHEAP = 40_000
 _SCAN_SHARE = 0.25
 # Scans go backwards through these shares of the sequences, because most deletions hit recent messages.
 _SHARES = (1 / 512, 1 / 64, 1 / 8, 1)
-# Rounds in all, rounds between two scans, and complete scans.
-_ROUNDS, _PATIENCE, _PASSES = 200, 20, 3
+# Rounds and seconds in which a count may lose the race against deletions before a scan follows.
+_PATIENCE, _PATIENCE_SECONDS = 50, 1.0
+# Seconds of such races in all. The other streams of a continuous backup wait meanwhile.
+_RACE_SECONDS = 8.0
+# Complete scans: of a small stream, and of another. The second also limits the long lists.
+_SMALL_PASSES, _PASSES = 10, 3
 # A server stores a message and removes those that it replaces in two steps. A response can show the state in between.
 _DEFICITS = 3
 # After so many rounds, revisions that later ones have displaced count even if the confirmation comes after the count.
@@ -129,19 +136,22 @@ class Tracker:
         self._position, self._skipped = before.last, list[Ranges]()
         # The subjects of new messages that were not looked up yet, each with the sequence of its last rollup.
         self._written: dict[bytes, int] = {}
-        self._scans = self._spent = self._scanned_from = 0
+        self._scans = self._lists = self._spent = self._scanned_from = 0
 
     @property
     def _first(self) -> int:
         return max(self._info.state.first_seq, 1)
+
+    @property
+    def _whole(self) -> Ranges:
+        return Ranges.span(self._first, self._info.last_seq)
 
     def _cost(self, messages: int) -> int:
         return messages * (_SCANNED if self._consumes else _REQUESTED)
 
     def _surplus(self) -> int:
         """The number of deletions that it has not found."""
-        span = max(self._info.last_seq - self._first + 1, 0)
-        return span - self._deleted.count_from(self._first) - self._info.state.messages
+        return self._whole.count - self._deleted.count_from(self._first) - self._info.state.messages
 
     def add(self, messages: t.Sequence[Message]) -> None:
         """Take the next new messages. The sequences between them are deleted."""
@@ -176,29 +186,47 @@ class Tracker:
     async def _search(self, tail: Tail) -> bool:
         """Returns false if the server's list is the cheaper way, or the only one."""
         await self._catch_up(tail, 0)
-        waited = deficits = 0
-        for number in range(_ROUNDS):
+        waited, deficits, lost, since = 0, 0, 0.0, time.monotonic()
+        for number in itertools.count():
             found = await self._probe(await self._due())
-            observed = max(tail.position, self._position)
-            self._info = await self._js.stream_info(self._info.name)
-            late, displaced = await self._catch_up(tail, observed)
-            surplus, waited = self._surplus(), waited + 1
-            if not (surplus or late or (displaced and number < _STRICT_ROUNDS)):
+            proven, late = await self._count(tail, strict=number < _STRICT_ROUNDS)
+            if proven:
                 return True
-            deficits = deficits + 1 if surplus + late + displaced < 0 else 0
+            surplus, waited = self._surplus(), waited + 1
+            deficits = deficits + 1 if surplus + late < 0 else 0
             if deficits == _DEFICITS:
                 self._deleted, self._scanned_from = _Deleted(Ranges()), 0  # a deleted message has reappeared
                 continue
             racing = surplus <= 0 or found or (is_queue(self._info.config) and waited == 1)
-            if racing and waited < _PATIENCE and not (self._small and surplus >= 0):
+            if racing and waited < (_PATIENCE if time.monotonic() - since < _PATIENCE_SECONDS else _DEFICITS + 2):
                 continue
-            part, waited = self._next_part(whole=self._small or surplus <= 0), 0
+            lost += time.monotonic() - since if racing else 0
+            if lost > (0 if self._can_list() and not self._small else _RACE_SECONDS):
+                break
+            part = self._next_part(whole=self._small or surplus <= 0)
             if not await self._scan(tail, part):
-                return False
-            # What exists after the count existed at the count, so a subset of the right size is a proof too.
-            if part == Ranges.span(self._first, self._info.last_seq) and not self._surplus():
+                break
+            if part == self._whole and not self._surplus():
                 return True
+            waited, since = 0, time.monotonic()
         return False
+
+    async def _count(self, tail: Tail, *, strict: bool) -> tuple[bool, int]:
+        """Request the stream's state. Returns whether it is proven, and how many deletions may have followed it."""
+        observed = max(tail.position, self._position)
+        self._info = await self._js.stream_info(self._info.name)
+        # The jobs of a short queue are soon gone, so all are requested at once.
+        jobs = self._deleted.others(self._whole) if self._small and not self._consumes else Ranges()
+        probing = asyncio.ensure_future(probe(self._js, self._info, jobs))
+        try:
+            late, displaced = await self._catch_up(tail, observed)
+            gone = await probing
+        finally:
+            probing.cancel()
+        if not (self._surplus() or late or (displaced and strict)):
+            return True, 0
+        self._deleted.add(gone)
+        return bool(jobs) and not self._surplus(), late + displaced + gone.count
 
     async def _catch_up(self, tail: Tail, observed: int) -> tuple[int, int]:
         """Account for the new messages. Returns the numbers of gaps behind `observed`, and of confirmed revisions."""
@@ -271,16 +299,16 @@ class Tracker:
     async def _scan(self, tail: Tail, part: Ranges) -> bool:
         """Find all deletions in one range, and index its messages. Returns false if that costs too much."""
         if not part:
-            return True
+            return False
         info, index, start = self._info, self._index, self._index.start
         messages = min(part.count - self._deleted.count_in(part), info.state.messages)
-        cost = _FEW + self._cost(messages)
+        cost = _CHEAP // 2 + self._cost(messages)
         # An index that is kept saves later scans, so building it is not charged.
         builds = self._indexes and part.first < start <= part.last + 1 and info.state.messages < MOST_ENTRIES
         self._spent += 0 if builds and self._keeps_index else cost
-        self._scans += part.first == self._first and not self._small
+        self._scans += part.first == self._first
         wasteful = self._can_list() and self._spent > _CHEAP + _SCAN_SHARE * info.state.num_deleted
-        if self._scans > _PASSES or cost > _MOST_COST or wasteful:
+        if self._scans > (_SMALL_PASSES if self._small else _PASSES) or cost > _MOST_COST or wasteful:
             return False
 
         def found(messages: t.Sequence[Message]) -> None:
@@ -301,7 +329,9 @@ class Tracker:
 
     def _can_list(self) -> bool:
         # If a long list has cost the connection, the server's `max_pending` is too low for another one.
-        longest = LONG_LIST if self._js.connection.losses or self._js.linked else _LONGEST_LIST
+        longest = (
+            LONG_LIST if self._js.connection.losses or self._js.linked or self._lists >= _PASSES else _LONGEST_LIST
+        )
         return self._info.state.num_deleted <= self._limits.gone and list_size(self._info) <= longest
 
     async def _list(self, tail: Tail, meanwhile: Meanwhile) -> None:
@@ -312,7 +342,10 @@ class Tracker:
             )
         self._deleted = _Deleted(Ranges())  # frees memory
         if list_size(self._info) > LONG_LIST:
-            await tail.pause()
+            self._lists += 1
+            # An open consumer receives the values that are overwritten while the list is parsed.
+            if not await self._js.connection.subscriptions.has_spare(2):
+                await tail.pause()
         async with _long_lists.setdefault(self._js, asyncio.Lock()):
             self._info, gone = await listed_moment(self._js, self._info, meanwhile)
         self._deleted = _Deleted(gone)
