@@ -113,6 +113,7 @@ twin: venv ## play random applications on twins, one of which is lost and restor
 
 lifetime: venv ## simulate 100 days of scheduled jobs with faults (LIFETIME_ARGS: --seeds, --help)
 	@$(RUN) -m lifetime $(LIFETIME_ARGS)
+	@$(if $(LIFETIME_ARGS),:,$(RUN) -m lifetime --traffic)
 
 chaos: venv ## inject every fault into every operation (CHAOS=operations, answers or soak; CHAOS_ARGS=--help)
 	@$(RUN) -m chaos.$(or $(CHAOS),matrix) $(CHAOS_ARGS)

@@ -25,6 +25,8 @@ OPTIONS = (
 BACKUP_EACH, RESTORE_EACH = 0.006, 0.06
 #: Megabytes of a stream's directory in each set, and streams on a page of the list.
 DIRECTORY, PAGE = 0.004, 256
+#: How often a new message is uploaded, with compaction. Megabytes of metadata for a stream in an interval.
+UPLOADS, METADATA = 3, 0.004
 
 
 def amount(text: str) -> float:
@@ -45,10 +47,13 @@ def estimate(given: argparse.Namespace) -> dict[str, str]:
     daily = size * given.new / 100
     # Increments are counted without compression.
     disk = size * packed * (1 + given.merges) + given.days * (daily + given.streams * DIRECTORY)
+    # At most, every stream changes in every interval, and a chain ends at half the size of its full backup.
+    uploads = daily * packed * (UPLOADS + 2) + given.streams * METADATA * 86400 / given.interval
     return {
         "first backup": span(size / min(given.backup_rate, link / packed) + given.streams * BACKUP_EACH),
         "disk": f"{disk / 1000:,.0f} GB",
         "network traffic per day": f"{daily / 1000:,.0f} GB, {daily * 8 / 86400:.1f} Mbit/s",
+        "uploads per day": f"up to {uploads / 1000:,.0f} GB",
         "requests per idle backup": f"{2 + math.ceil(given.streams / PAGE)}, plus one per stream with consumers",
         "RPO": f"{2 * given.interval:g} s" if daily / 86400 < link else "unbounded: the link is too slow",
         "RTO": span(size / min(given.restore_rate, link / packed) + given.streams * RESTORE_EACH),

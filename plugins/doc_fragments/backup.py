@@ -64,11 +64,10 @@ options:
     description:
       - Maximum number of incremental backups in a backup chain. At this limit, the module consolidates the chain's
         files into a new full backup. It also does so when the incremental backups exceed both 64 MiB and the size
-        of the full backup. V(0) disables consolidation.
-      - A value with a unit, such as V(2GiB), limits their total size on disk instead. The chain is then
-        consolidated at that size, or at 10,000 incremental backups.
-      - In an object store, the module takes a new full backup instead of consolidating, after at most 32
-        incremental backups.
+        of the full backup. After a day or many incremental backups, 1 MiB is enough. V(0) disables consolidation.
+      - A value with a unit, such as V(2GiB), limits their total size on disk instead.
+      - The number does not apply while a continuous backup extends the same chains.
+      - In an object store, the module takes a new full backup instead of consolidating. There, V(0) limits only the size.
     type: str
     default: "0"
   chunk_size:

@@ -59,7 +59,9 @@ options:
   chain_max:
     description:
       - Maximum number of incremental backups in a backup chain. At this limit, the module consolidates the chain's
-        files into a new full backup. V(0) means 10,000.
+        files into a new full backup. V(0) means any number.
+      - A chain also ends when its incremental backups exceed both 64 MiB and the size of the full backup. After a day
+        or many incremental backups, 1 MiB is enough.
       - A value with a unit, such as V(2GiB), limits their total size on disk instead.
       - In an object store, the module takes a new full backup instead. These backups are staggered between 50% and
         100% of the limit, so that the streams are not all transferred in one interval.

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-import random
 from pathlib import Path
 from typing import Any
 
@@ -46,9 +45,9 @@ class PlannedFault:
 
 
 class Host:
-    def __init__(self, home: Path, report: Report, chance: random.Random, plant: str) -> None:
+    def __init__(self, home: Path, report: Report, plant: str, *, metadata_key: bool) -> None:
         self.clock, self.report, self._home, self._plant = Clock(), report, home, plant
-        self._metadata_key = pyrage.x25519.Identity.generate() if chance.random() < 0.5 else None
+        self._metadata_key = pyrage.x25519.Identity.generate() if metadata_key else None
         self.keys: list[Any] = []
         self.take_over = ""
         self.planned: PlannedFault | None = None

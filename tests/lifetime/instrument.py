@@ -38,6 +38,8 @@ from .processes import Call, Fault
 Real = Callable[..., Any]
 _FILE_WRITES = frozenset({"os.rename", "os.link", "os.symlink", "os.remove", "os.rmdir"})
 _FILE_READS = frozenset({"open", "os.scandir", "os.listdir"})
+# About the bytes of an object in a listing of S3, without its key.
+_LISTED = 200
 _CLOCK = Clock()
 
 
@@ -98,7 +100,19 @@ def _watch_store(meter: Meter) -> None:
             meter.add("uploaded", len(chunk))
             yield chunk
 
+    def get(real: Real, *args: Any, **more: Any) -> Any:
+        found = real(*args, **more)
+        meter.add("downloaded", len(range(*found.range)))
+        return found
+
+    def listed(real: Real, *args: Any) -> Iterator[Any]:
+        for one in real(*args):
+            meter.add("downloaded", _LISTED + len(one.key))
+            yield one
+
     store = product("_store.cloud.CloudStore")
+    wrap(obstore, "get", get)
+    wrap(store, "list", listed)
     wrap(store, "put", lambda real, self, key, chunks, *rest: write(real, self, key, counted(chunks), *rest))
     wrap(store, "create", lambda real, self, key, data, **more: write(real, self, key, *counted([data]), **more))
     wrap(store, "delete", write)

@@ -55,7 +55,7 @@ class Life:
         live, target = (stack.enter_context(Server(Options())) for _server in range(2))
         self._application = stack.enter_context(contextlib.closing(Application(live, self._chance("work"), report.log)))
         self._target = stack.enter_context(contextlib.closing(Client(target)))
-        self._host = Host(home, report, chance, plant)
+        self._host = Host(home, report, plant, metadata_key=chance.random() < 0.5)
         local, store = LAYOUTS[layout]
         self._disk, self._disk_lost_on = home / "backups", 0
         #: The repository, and its off-site copy if it has one.

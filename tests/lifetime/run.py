@@ -22,6 +22,7 @@ from pathlib import Path
 
 from tools.checkout import CACHE, ROOT
 
+from . import traffic
 from .host import LAYOUTS, ROTATION
 from .judge import Finding
 from .life import Life
@@ -29,13 +30,17 @@ from .planted import PLANTED
 from .report import Report
 
 
-def play(options: argparse.Namespace, seed: int) -> Report:
+def play(options: argparse.Namespace, seed: int | str) -> Report:
+    """`seed`: of a life, or one of `traffic.SETUPS`."""
     report, began = Report(options.logs / f"{seed}.log"), time.monotonic()
-    layout = options.layout or ROTATION[seed % len(ROTATION)]
     with contextlib.ExitStack() as stack:
         home = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="natsops-lifetime-")))
         try:
-            Life(seed, layout, options.plant, home, report, stack).live(options.days, options.stress or 1)
+            if isinstance(seed, str):
+                traffic.month(seed, home, report, stack)
+            else:
+                layout = options.layout or ROTATION[seed % len(ROTATION)]
+                Life(seed, layout, options.plant, home, report, stack).live(options.days, options.stress or 1)
         except Exception:  # the findings so far, and the other seeds, still count
             report.log(traceback.format_exc())
             report.add([Finding("aborted", traceback.format_exc(limit=-1))])
@@ -55,6 +60,9 @@ def parse() -> argparse.Namespace:
     add("--seeds", type=int, default=5, help="how many lives (5)")
     add("--first", type=int, default=random.randrange(10**9), help="count seeds from this one (a fresh one)")
     add("--seed", type=int, nargs="+", help="play only these seeds")
+    add(
+        "--traffic", nargs="*", choices=traffic.SETUPS, help="instead of lives, count the uploads of these setups (all)"
+    )
     add("--days", type=int, default=100, help="simulated days of each life (100)")
     add("--layout", choices=LAYOUTS, help="by default the seed chooses")
     add("--stress", type=int, help="multiply the rates of faults and events")
@@ -78,7 +86,9 @@ def use_collection(checkout: Path, directory: Path) -> None:
 
 def main() -> int:
     options = parse()
-    seeds = options.seed or range(options.first, options.first + options.seeds)
+    seeds: list[int | str] = list(options.seed or range(options.first, options.first + options.seeds))
+    if options.traffic is not None:
+        seeds, options.days = list(options.traffic or traffic.SETUPS), traffic.DAYS
     same = "".join(
         f" --{name} {value}"
         for name in ("days", "stress", "layout", "collection", "plant")
@@ -93,8 +103,10 @@ def main() -> int:
             for seed, report in zip(seeds, pool.map(functools.partial(play, options), seeds)):
                 print(report, flush=True)
                 if report.findings:
+                    which = "traffic" if isinstance(seed, str) else "seed"
                     print(
-                        f"  Log: {report.path}\n  Repeat: make lifetime LIFETIME_ARGS='--seed {seed}{same}'", flush=True
+                        f"  Log: {report.path}\n  Repeat: make lifetime LIFETIME_ARGS='--{which} {seed}{same}'",
+                        flush=True,
                     )
                 for label in report.findings:
                     failed[label].append(seed)

@@ -18,7 +18,7 @@ import typing as t
 from .._backup.account import AccountOptions
 from .._backup.continuous.follow import Follow, Followed
 from .._backup.options import BackupOptions
-from .._backup.plan import MOST_MOMENTS
+from .._backup.plan import UNLIMITED
 from .._backup.sets import SetBackup
 from .._base.text import count, count_of, duration
 from .._base.threads import entered, in_thread
@@ -85,7 +85,7 @@ async def account_archive(context: Context) -> Outcome:
         locks=lock_streams(params),
         parallel=params["parallel"],
         stream=BackupOptions(
-            mode="incremental", chain_max=most or MOST_MOMENTS - 1, chain_bytes=size, critical=critical(params)
+            mode="incremental", chain_max=most or UNLIMITED, chain_bytes=size, critical=critical(params)
         ),
     )
 

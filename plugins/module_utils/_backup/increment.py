@@ -405,7 +405,7 @@ class IncrementWriter:
         self.count += len(messages)
 
     def _begin(self, file: t.BinaryIO) -> tuple[t.BinaryIO, TailWriter]:
-        writer = TailWriter(file)
+        writer = TailWriter(file, compress=not self._previous.compresses)
         writer.messages(self._kept)
         return file, writer
 

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import sys
 import typing as t
 
 from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.text import count
 from .._base.threads import in_thread
-from .._base.times import ZERO, format_ns, parse_ns
+from .._base.times import SECOND, ZERO, format_ns, parse_ns
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
 from .._nats.normal import stream_changes
@@ -32,7 +33,7 @@ from .._repository.local.directory import (
     TAILS,
 )
 from .._repository.local.previous import DIRECTORIES
-from .._repository.manifest import Manifest, tails_of
+from .._repository.manifest import Manifest
 from .._repository.writer import PreviousBackups
 from .continuity import logged_since, merged_since
 from .options import BackupOptions
@@ -45,17 +46,17 @@ from .preflight import (
 
 #: The mode in which a repository goes on as it began: `auto` if its newest set has increments, else `full`.
 AS_BEFORE = "as_before"
-#: Smaller increments are not merged because of their size.
-LARGE = 64 << 20
-#: With more increments than this, or with increments larger than this share of the stream, a full backup is better.
-MOST_MOMENTS = 10_000
+#: The `chain_max` of a chain that ends only by its size.
+UNLIMITED = sys.maxsize
+#: Smaller increments do not end a chain: each end costs a backup set or a short gap. Long or old chains end earlier.
+LARGE, _SMALL = 64 << 20, 1 << 20
+_OLD = 86_400 * SECOND
+#: With increments larger than this share of the stream, a full backup is better.
 MOST_SHARE = 0.5
 # A message takes as long as so many bytes of payload: in a snapshot, and in an incremental backup.
 _SNAPSHOT_OVERHEAD, _READ_OVERHEAD = 1300, 3500
 # So many messages are read within a second, which is not worth the space of a full backup.
 _QUICK = 50_000
-# Each run adds a file to a chain in an object store, also those that stop before they can renew it.
-_SPARE_FILES = 4
 
 
 class Cause(enum.Enum):
@@ -292,7 +293,7 @@ def why_full(
     if options.after_loss and not _has_only_grown(source, manifest):
         return "the last recovery point is lost or damaged"
     # A full backup leaves a gap after the last increment, unless it follows at once. A continuous backup sees to that.
-    waits = options.seamless and not (options.renew or previous.can_merge) and len(tails_of(manifest)) < len(TAILS)
+    waits = options.seamless and not (options.renew or previous.can_merge) and previous.can_extend(manifest)
     if manifest.chain and not waits and ends_chain(manifest, options, previous):
         return f"the backup chain already has {count(manifest.chain['moments'], 'incremental backup')}"
     if options.mode == "incremental" or options.seamless:
@@ -320,24 +321,34 @@ def most_new(info: StreamInfo, options: BackupOptions, previous: PreviousBackups
 
 def ends_chain(manifest: Manifest, options: BackupOptions, previous: PreviousBackups) -> bool:
     """Whether a chain is due for a full backup."""
-    if manifest.chain and (manifest.chain["moments"] >= MOST_MOMENTS or previous.is_scattered(manifest)):
-        return True
-    files = min(len(TAILS) * options.chain_share, len(TAILS) - (_SPARE_FILES if options.seamless else 0))
-    return not previous.can_merge and (len(tails_of(manifest)) >= files or is_too_long(manifest, options, more=1))
+    if manifest.chain is None:
+        return False
+    if previous.can_merge:
+        unmerged = not options.chain_max and manifest.chain["moments"] >= previous.long_chain
+        return unmerged and is_too_long(manifest, options, previous)
+    is_full = previous.is_scattered(manifest) or not previous.can_extend(manifest)
+    return is_full or is_too_long(manifest, options, previous, more=1)
 
 
-def is_too_long(manifest: Manifest, options: BackupOptions, *, more: int = 0) -> bool:
+def is_too_long(manifest: Manifest, options: BackupOptions, previous: PreviousBackups, *, more: int = 0) -> bool:
     """Whether the increments of a backup, and so many `more`, exceed `chain_max` or `chain_bytes`.
 
-    Without `chain_bytes`, they may be as large as the full backup before them.
+    Without `chain_bytes`, they may cost a restore as much as the full backup before them.
     """
-    if manifest.chain is None or not options.chain_max:
+    if (chain := manifest.chain) is None:
         return False
-    tails = set(tails_of(manifest))
-    new = sum(file.size for file in manifest.files if file.name in tails)
-    base = sum(file.size for file in manifest.files if file.name not in tails)
-    used = max((manifest.chain["moments"] + more) / options.chain_max, new / (options.chain_bytes or max(base, LARGE)))
-    return bool(used > options.chain_share)
+    if chain["moments"] + more > (options.chain_max or UNLIMITED) * options.chain_share:
+        return True
+    tails = [file for file in manifest.files if file.name in TAILS]
+    if options.chain_bytes:
+        return sum(file.size for file in tails) > options.chain_bytes * options.chain_share
+    extra = sum(map(previous.restore_cost, tails))
+    full = sum(file.size for file in manifest.files if file.name not in TAILS)
+    if manifest.state.first_seq > chain["after"] and manifest.state.bytes < full:
+        # The stream has shrunk, and has no message of the full backup left.
+        extra, full = extra + full, manifest.state.bytes
+    is_long = chain["moments"] >= previous.long_chain or manifest.recovery_ns - parse_ns(chain["since"]) > _OLD
+    return extra > max(full, _SMALL if is_long else LARGE) * options.chain_share
 
 
 def expected_size(source: Source, before: Backup) -> int:

@@ -44,7 +44,7 @@ from .account import AccountBackup, AccountOptions
 from .continuity import has_same_history, live_overlap, logged_merges, merged_since
 from .options import BackupOptions
 from .order import left_behind
-from .plan import AS_BEFORE
+from .plan import AS_BEFORE, UNLIMITED
 
 # Until then, a continuous backup that does not run is taken to have an outage.
 _RETIRED_AFTER = 7 * 86400 * SECOND
@@ -216,7 +216,11 @@ class SetBackup(AccountBackup):
         sets = () if self._writer.unchanged else self._writer.sets()
         after_loss = any(one.damaged and one.name > self._previous.name for one in sets if self._previous)
         stream = dataclasses.replace(options, mode=mode, seamless=seamless, after_loss=after_loss)
-        self._options = dataclasses.replace(self._options, stream=stream)
+        self._options = dataclasses.replace(self._options, stream=self._with_chain_limit(stream))
+
+    def _with_chain_limit(self, options: BackupOptions) -> BackupOptions:
+        """The intervals of a continuous backup would exceed the `chain_max` of a scheduled one in every run."""
+        return dataclasses.replace(options, chain_max=UNLIMITED) if options.seamless and options.chain_max else options
 
     def with_increments(self, results: t.Sequence[StreamResult]) -> list[str]:
         """After the run: the streams whose backups in the set have increments. Empty in check mode."""

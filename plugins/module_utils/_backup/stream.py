@@ -156,7 +156,8 @@ async def _increment(
     source = dataclasses.replace(plan.source, unchanged_until=options.unchanged_until)
 
     def is_due(manifest: Manifest | None, more: int) -> bool:
-        long = manifest is not None and previous.can_merge and is_too_long(manifest, options, more=more)
+        merges = previous.can_merge and options.chain_max > 0
+        long = merges and manifest is not None and is_too_long(manifest, options, previous, more=more)
         return long and not lacking_room(staging.stage, source.info.bytes)  # a long chain is better than none
 
     async def take(js: JetStream) -> StreamResult | str:

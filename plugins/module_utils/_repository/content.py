@@ -15,7 +15,7 @@ import typing as t
 from .._base.files import DATA, MANIFEST_FILE, UnreadableError, file_size, open_file, read_bytes, why
 from .errors import InvalidBackupError
 from .local.directory import MANIFEST
-from .manifest import FileDigest, load_manifest
+from .manifest import FileDigest, hasher_for, load_manifest
 
 Reader = t.Callable[[], t.Iterator[bytes]]
 
@@ -37,7 +37,7 @@ def in_memory(raw: bytes, name: str = "") -> Content:
 
 
 def _chunks(path: str, file: FileDigest) -> t.Iterator[bytes]:
-    digest = hashlib.sha256()
+    digest = hasher_for(file.name)
     with _readable(path), open_file(path, DATA) as opened:
         for chunk in iter(lambda: opened.read(1 << 20), b""):
             digest.update(chunk)
@@ -64,13 +64,13 @@ def _readable(path: str) -> t.Iterator[None]:
         ) from None
 
 
-def stream_contents(place: str, only: t.Container[str] | None = None) -> list[Content]:
-    """The files of a stream's backup, or `only` these, and its manifest last. Raises InvalidBackupError."""
+def stream_contents(place: str) -> list[Content]:
+    """The files of a stream's backup, and its manifest last. Raises InvalidBackupError."""
     manifest = load_manifest(place)
     if manifest is None:
         raise InvalidBackupError(f"{place} has no manifest. Run a new backup.", error="manifest_invalid")
     found = []
-    for file in (one for one in manifest.files if only is None or one.name in only):
+    for file in manifest.files:
         source = os.path.join(place, file.name)
         with _readable(source):
             size = file_size(source, DATA)

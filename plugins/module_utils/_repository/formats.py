@@ -90,7 +90,7 @@ _MEMBER = s.record(
 _SUSPECT = s.record({"kind": s.name, "count": s.count, "of": s.count, "sequences": s.listed(s.text)}, only=True)
 _CHAIN = s.record(
     {"after": s.count, "since": s.moment, "moments": s.count, "last_at": s.count},
-    {"consumers": s.listed(_CONSUMER), "sources": _SOURCES, "time_ns": s.count, "deltas": s.flag},
+    {"consumers": s.listed(_CONSUMER), "sources": _SOURCES, "time_ns": s.count, "deltas": s.flag, "linked": s.flag},
     only=True,
 )
 

@@ -20,17 +20,18 @@ from .._base.values import moment
 from .._nats.fence import fenced_config, noted_positions
 from .._nats.model import SILENT_ORIGIN, ConsumerInfo, Json, StreamInfo, StreamState
 from .._nats.unfinished import application_config, application_consumer, fence_of
+from .._snapshot.increments.link import LinkedHash
 from . import formats
 from .checks.suspect import Suspicion
 from .errors import InvalidBackupError, NewerBackupError
 from .local.directory import BACKUP_JSON, BASE_JSON, MANIFEST, TAILS
 
 FORMAT = 1
-#: The version of a chain with deltas. Releases before 1.3.0 would take those for damage.
-_WITH_DELTAS = 2
+#: The version of a chain with deltas or links. Releases before 1.3.0 would take those for damage.
+_EXTENDED = 2
 #: A manifest lists at most so many ranges of deleted sequences.
 MOST_DELETED = 1_000
-_NUMBERED = record({"manifest": one_of(FORMAT, _WITH_DELTAS)})
+_NUMBERED = record({"manifest": one_of(FORMAT, _EXTENDED)})
 # Where a manifest that was loaded or dumped keeps the SHA-256 of its file.
 _READ_FROM = "_read_from"
 _BLOCK = 256 * 1024
@@ -150,7 +151,7 @@ class Manifest:
     `since`, when that was taken; `moments`, the number of increments; `last_at`, where the last moment begins in the
     last file. It has `consumers` if the full backup had some that are not in its archive. `time_ns`, the time of the
     last moment, lets a run without the message data continue the chain; earlier releases did not write it. `deltas`:
-    some moments list only the deletions since the previous one.
+    some moments list only the deletions since the previous one. `linked`: see `increments/link.py`.
 
     `merged` identifies what a full backup was merged from; empty if it was not.
 
@@ -267,7 +268,7 @@ class Manifest:
 
 
 def _format(chain: object) -> int:
-    return _WITH_DELTAS if isinstance(chain, dict) and chain.get("deltas") else FORMAT
+    return _EXTENDED if isinstance(chain, dict) and (chain.get("deltas") or chain.get("linked")) else FORMAT
 
 
 def tails_of(manifest: Manifest) -> list[str]:
@@ -300,9 +301,14 @@ def load_manifest(directory: str, known: Manifest | None = None, address: str = 
     return Manifest.load(content, f"{address}/{MANIFEST}" if address else path)
 
 
+def hasher_for(name: str) -> LinkedHash | hashlib._Hash:
+    """What computes `FileDigest.sha256` for the file of this name."""
+    return LinkedHash() if name in TAILS else hashlib.sha256()
+
+
 def digest_of(path: str, *, with_crc: bool = False) -> FileDigest:
     """Size and SHA-256 of a file. `with_crc`: also its CRC-32C, if that is fast here."""
-    hasher = hashlib.sha256()
+    hasher = hasher_for(os.path.basename(path))
     size, crc = 0, None
     if with_crc:
         from .._snapshot.codec import crc32c  # noqa: PLC0415  many runs read only manifests

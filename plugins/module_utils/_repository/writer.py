@@ -9,16 +9,13 @@ from __future__ import annotations
 import abc
 import contextlib
 import dataclasses
-import os
 import typing as t
 
-from .._base.files import make_directory, write_new
 from .._base.notes import Note
 from .._nats.model import StreamInfo
 from .._snapshot.ranges import Ranges
 from .checks.backup import Backup
 from .checks.recovery import FindOverlap
-from .local.directory import MANIFEST
 from .local.set_file import SetFile, Vanished
 from .local.sets import BackupSet, newest
 from .manifest import FileDigest, Manifest
@@ -49,6 +46,10 @@ class PreviousBackups(abc.ABC):
     can_merge: bool
     #: For a stream of fewer bytes, an incremental backup saves nothing.
     small_stream: int
+    #: From so many increments on, a chain also ends at a small size.
+    long_chain: int
+    #: Whether increments are compressed later, which works better if they are written uncompressed.
+    compresses = False
 
     @abc.abstractmethod
     def glance(
@@ -73,6 +74,14 @@ class PreviousBackups(abc.ABC):
     def has_increments(self, path: str) -> bool:
         """Whether the backup has incremental backups."""
 
+    def restore_cost(self, file: FileDigest) -> int:
+        """About how many bytes a restore reads for a file."""
+        return file.size
+
+    def can_extend(self, manifest: Manifest) -> bool:  # noqa: ARG002 - a directory joins its files
+        """Whether a chain has a file left for one more increment."""
+        return True
+
     def is_scattered(self, manifest: Manifest) -> bool:  # noqa: ARG002 - a directory joins its files
         """Whether a chain lies in so many objects that a full backup should end it."""
         return False
@@ -87,20 +96,13 @@ class PreviousBackups(abc.ABC):
         """The deleted sequences where `chain_end` lacks them. Reads the whole chain, and raises the same errors."""
         return None
 
+    @abc.abstractmethod
     def extend(
         self, backup: Backup, increment: Increment, stage: str, describe: t.Callable[[tuple[FileDigest, ...]], Manifest]
     ) -> Manifest:
-        """Add an increment. `describe` makes the new manifest from the files of `append`. `stage` need not exist."""
-        with contextlib.suppress(FileExistsError):
-            make_directory(stage)
-        manifest = describe(self.append(backup, increment, stage))
-        write_new(os.path.join(stage, MANIFEST), manifest.dump())
-        return manifest
+        """Add an increment. `stage` need not exist.
 
-    @abc.abstractmethod
-    def append(self, backup: Backup, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
-        """Stage the backup with one more increment. Returns all its files; the last one ends with the increment.
-
+        `describe` makes the new manifest from all files of the backup; the last one ends with the increment.
         Raises FormatError and OSError.
         """
 

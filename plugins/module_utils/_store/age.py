@@ -11,6 +11,7 @@ The host that makes backups needs public keys only.
 from __future__ import annotations
 
 import contextlib
+import io
 import os
 import queue
 import re
@@ -233,29 +234,34 @@ def _piped(work: t.Callable[[_Reader, _Pipe], None], chunks: t.Iterable[bytes]) 
     yield from pipe.read_all()
 
 
-def encrypted(chunks: t.Iterable[bytes], recipients: t.Sequence[t.Any]) -> t.Iterator[bytes]:
+def encrypted(chunks: bytes | t.Iterable[bytes], recipients: t.Sequence[t.Any]) -> t.Iterator[bytes]:
     """The chunks, encrypted so that each of the recipients can read them. Raises StoreError."""
     try:
         if isinstance(recipients[0], str):
-            yield from through_age(_for(recipients), chunks)
+            yield from through_age(_for(recipients), [chunks] if isinstance(chunks, bytes) else chunks)
+        elif isinstance(chunks, bytes):
+            yield pyrage.encrypt(chunks, recipients)  # a thread would cost more than a small frame
         else:
             yield from _piped(lambda reader, pipe: pyrage.encrypt_io(reader, pipe, recipients), chunks)
     except (AgeError, getattr(pyrage, "EncryptError", AgeError)) as exc:
         raise StoreError(f"Cannot encrypt the data: {exc}. Run again.") from None
 
 
-def _decrypt(reader: _Reader, pipe: _Pipe, identities: t.Sequence[t.Any]) -> None:
+def _decrypt(reader: _Reader | io.BytesIO, pipe: _Pipe | io.BytesIO, identities: t.Sequence[t.Any]) -> None:
     try:
         pyrage.decrypt_io(reader, pipe, identities)
     except OSError as exc:  # so the library reports damage after the header
         raise AgeError(str(exc)) from None
 
 
-def decrypted(chunks: t.Iterable[bytes], identities: t.Sequence[t.Any]) -> t.Iterator[bytes]:
+def decrypted(chunks: bytes | t.Iterable[bytes], identities: t.Sequence[t.Any]) -> t.Iterator[bytes]:
     """The chunks, decrypted. Raises StoreError for a wrong key and for damaged content."""
     try:
         if isinstance(identities[0], str):
-            yield from through_age(["--decrypt"], chunks, identities)
+            yield from through_age(["--decrypt"], [chunks] if isinstance(chunks, bytes) else chunks, identities)
+        elif isinstance(chunks, bytes):
+            _decrypt(io.BytesIO(chunks), plain := io.BytesIO(), identities)
+            yield plain.getvalue()
         else:
             yield from _piped(lambda reader, pipe: _decrypt(reader, pipe, identities), chunks)
     except (AgeError, getattr(pyrage, "DecryptError", AgeError)) as exc:

@@ -76,7 +76,7 @@ class CloudStore(Store):
         super().__init__(place)
         if place.scheme in ("s3", "gs"):
             self.conditional = None  # many products implement these APIs in part
-        self._brief, self._has_ranges = brief, True
+        self._brief, self.has_ranges = brief, True
         self._s3: S3 | None = None
         self._clients = Renewing(functools.partial(self._connect, login))
         self._clients.get()
@@ -197,7 +197,10 @@ class CloudStore(Store):
         return bytes(self._do(key, lambda _store: found.bytes(), repeat=False))
 
     def chunks(self, key: str, size: int) -> t.Iterator[bytes]:
-        at = 0
+        return self.part(key, range(size))
+
+    def part(self, key: str, span: range) -> t.Iterator[bytes]:
+        at, size = span.start, span.stop
         while at < size:
             began = at
             try:
@@ -228,11 +231,11 @@ class CloudStore(Store):
     def _download(self, key: str, start: int, size: int) -> tuple[t.Any, int, int]:
         """A response that includes the byte `start`, the offset of its first byte, and up to where to use it."""
         options, end = self._options(key), min(start + _RANGE, size)
-        if self._has_ranges:
+        if self.has_ranges:
             with contextlib.suppress(UnsupportedError):
                 found = self._do(key, obstore.get, self._key(key), options={**options, "range": (start, end)})
                 return found, start, end
-            self._has_ranges = False  # rclone responds with 200, which the library rejects
+            self.has_ranges = False  # rclone responds with 200, which the library rejects
         return self._do(key, obstore.get, self._key(key), options=options, kind="download"), 0, size
 
     def list(self, prefix: str) -> t.Iterator[Stored]:

@@ -51,6 +51,8 @@ class Store(abc.ABC):
         #: Whether the store enforces conditional writes; `None` if unknown. If not, two concurrent calls of `create`
         #: can both succeed, so the caller needs a lock.
         self.conditional: bool | None = True
+        #: Whether `part` downloads only what it returns.
+        self.has_ranges = False
 
     @abc.abstractmethod
     def put(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:
@@ -106,6 +108,14 @@ class Store(abc.ABC):
     @abc.abstractmethod
     def chunks(self, key: str, size: int) -> t.Iterator[bytes]:
         """The content of an object of `size` bytes. An interrupted download goes on where it stopped."""
+
+    def part(self, key: str, span: range) -> t.Iterator[bytes]:
+        """A range of bytes within an object."""
+        at = 0
+        for chunk in self.chunks(key, self.size(key)) if span else ():
+            if wanted := chunk[max(0, span.start - at) : max(0, span.stop - at)]:
+                yield wanted
+            at += len(chunk)
 
     @abc.abstractmethod
     def list(self, prefix: str) -> t.Iterator[Stored]:

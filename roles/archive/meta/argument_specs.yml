@@ -85,7 +85,8 @@ argument_specs:
         default: 3540.0
       archive_chain_max:
         description:
-          - Maximum number of incremental backups in a chain before a new full backup is taken. 0 means 10000.
+          - Maximum number of incremental backups in a chain before a new full backup is taken.
+          - With 0, a chain ends only when they outgrow the full backup.
           - A value with a unit, such as V(2GiB), limits their total size instead.
         type: str
         default: "0"

@@ -91,7 +91,8 @@ argument_specs:
             run consolidates the chain locally without transferring the stream again.
           - A value with a unit, such as V(2GiB), limits their total size instead.
           - Earlier backup sets keep the intermediate recovery points. V(0) disables consolidation.
-          - In an object store, the run takes a new full backup instead, after at most 32 incremental backups.
+          - In an object store, the run takes a new full backup instead.
+          - The number does not apply while a continuous backup extends the same chains.
         type: str
         default: "100"
       backup_keep:

@@ -168,8 +168,8 @@ controller_templates:
           question_description: Maximum number of incremental backups in a chain. At this limit, or when they outgrow the full backup,
             the run consolidates the chain locally without transferring the stream again. A value with a unit, such as 2GiB, limits
             their total size instead. Earlier backup sets keep the intermediate recovery points. 0 disables consolidation. In an object
-            store, the run takes a new full backup instead, after at most 32 incremental backups. Defaults to the inventory value, or
-            else 100.
+            store, the run takes a new full backup instead. The number does not apply while a continuous backup extends the same chains.
+            Defaults to the inventory value, or else 100.
           variable: backup_chain_max_text
           required: false
           type: text
@@ -292,8 +292,9 @@ controller_templates:
           min: 0
           max: 2147483647
         - question_name: Chain max
-          question_description: Maximum number of incremental backups in a chain before a new full backup is taken. 0 means 10000. A
-            value with a unit, such as 2GiB, limits their total size instead. Defaults to the inventory value, or else 0.
+          question_description: Maximum number of incremental backups in a chain before a new full backup is taken. With 0, a chain
+            ends only when they outgrow the full backup. A value with a unit, such as 2GiB, limits their total size instead. Defaults
+            to the inventory value, or else 0.
           variable: archive_chain_max_text
           required: false
           type: text

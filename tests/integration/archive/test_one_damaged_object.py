@@ -316,7 +316,48 @@ def test_a_snapshot_is_verified_once_for_all_its_sets(lives, tmp_path, kind, mod
     options = {**life.where, **life.key, "verify": "full"}
     info = run_module("jetstream_backup_info", options, env={"NATSOPS_PRELUDE": str(prelude)})
     snapshots = {(one["stream"], one["content"]["first_seq"], one["content"]["last_seq"]) for one in info["backups"]}
-    assert len(list(tmp_path.glob("read-*"))) == len(snapshots) < info["checked"]
+    copies = len(snapshots) + (kind == "store")  # compaction has copied one to another pack
+    assert len(list(tmp_path.glob("read-*"))) == copies < info["checked"]
+
+
+@pytest.mark.slow
+def test_each_copy_of_a_compacted_backup_has_its_own_result(make_server, tmp_path):
+    server, root = make_server(), tmp_path / "APP"
+    where = {"path": f"file://{root}"}
+    rounds.create_streams(server, ["IDLE", "BUSY"])
+    rounds.publish(server, "IDLE.x", os.urandom(50_000))
+    old = run_module("jetstream_account_archive", {**server.connection(), **where, "duration": 1e-9})["set"]
+    rounds.publish(server, "BUSY.x", b"1")
+    new = rounds.backup_account(server, where["path"], sets=True, mode="incremental")["set"]
+
+    def valid(**options):
+        return run_module("jetstream_backup_info", {**where, **options})["valid"]
+
+    harm(pack := max(root.glob("data/*"), key=lambda one: one.stat().st_size), "flipped")
+    assert [valid(verify="full"), valid(set=old, verify="full"), valid(set=new)] == [False, True, False]
+    harm(pack, "flipped")
+    assert [valid(set=new), valid(set=new, verify="full"), valid(set=new)] == [False, True, True]
+
+
+@pytest.mark.slow
+def test_a_compacted_copy_replaces_a_damaged_pack(make_server, judge, tmp_path):
+    server, states, where = make_server(), {}, {"path": f"file://{tmp_path}/APP"}
+    rounds.create_stream(server, "S")
+    for size in (1, 50_000, 1, 1):
+        rounds.publish(server, "S.x", os.urandom(size))
+        states[size] = datetime.datetime.now(datetime.UTC).isoformat(), messages(server)
+        run_module("jetstream_account_archive", {**server.connection(), **where, "duration": 1e-9})
+    harm(max(tmp_path.glob("APP/journal/*/data/*/*"), key=lambda one: one.stat().st_size), "flipped")
+    assert not run_module("jetstream_backup_info", {**where, "verify": "full"})["valid"]
+    for time, expected in states.values():
+        rounds.delete_all(judge)
+        rounds.restore_account(judge, where["path"], before=time)
+        assert messages(judge) == expected
+    # Its last file has a link, which a directory must accept too.
+    run_module("jetstream_backup_fetch", {"source": where["path"], "path": str(local := tmp_path / "fetched/APP")})
+    rounds.publish(server, "S.x", b"1")
+    assert rounds.backup_account(server, local, sets=True, mode="incremental")["with_increments"] == ["S"]
+    assert rounds.info(local, "full")["valid"]
 
 
 def test_a_lost_hard_link_says_nothing_against_the_other_sets(lives, judge):

@@ -189,15 +189,17 @@ def test_damage_is_replaced_and_pushes_out_no_intact_set(subject, run, finder, i
 @ENCRYPTED
 @pytest.mark.parametrize("continuous", [False, True])
 def test_a_quick_check_gets_a_damaged_increment_replaced(subject, run, continuous):
-    def back_up():
-        subject.publish("A", size=50_000)
+    def back_up(size=50_000):
+        subject.publish("A", size=size)
         if continuous:
             return subject.run("account_archive", recipients=subject.recipients, interval=5, duration=1)
         return subject.backup()
 
     good = subject.backup()["set"]
     back_up()
-    rot(max((one for one in root(subject).rglob("*") if one.is_file()), key=lambda one: one.stat().st_size))
+    if continuous:
+        back_up(1)  # it compacts, and would find earlier damage by itself
+    rot(max(root(subject).glob("data/*"), key=lambda one: one.stat().st_size))
     bad = run("info")["sets"][-1]["set"]
     back_up()
     assert [one["valid"] for one in run("info", set=bad, verify="quick")["backups"]] == [False, True]

@@ -280,7 +280,9 @@ def test_locks_and_the_past_with_a_login_that_cannot_delete(job):
         assert increments(job.backup()) == ["ORDERS"]
         job.publish("EVENTS")
         job.archive()
-        assert modes("/1-") == {"COMPLIANCE"}
+        name = job.run("backup_info")["sets"][-2]["set"]
+        about = json.load(client.get_object(Bucket="backups", Key=f"site-a/APP/sets/{name}.json")["Body"])
+        assert [modes(one["sha256"]) for one in about["objects"] if one.get("shared")] == [{"COMPLIANCE"}]
         assert job.run("backup_prune", None, keep_last=1, store=store.options)["removed"] == []
         moment = now()
         for key in listed():

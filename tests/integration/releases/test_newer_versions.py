@@ -27,7 +27,7 @@ def make_newer(file):
     body = json.loads(file.read_text())
     key = next(one for one in ("version", "schema", "manifest", "set", "place") if one in body)
     assert body[key] == 1 or body[key].endswith("/1")
-    body[key] = body[key].replace("/1", "/2") if key == "schema" else 3 if key == "place" else 2
+    body[key] = body[key].replace("/1", "/2") if key == "schema" else 4 if key == "place" else 2
     file.unlink()  # sets share their files
     file.write_text(json.dumps({"next": [], **body}))
 
@@ -113,7 +113,7 @@ def test_places(account, tmp_path, name):
     works("jetstream_backup_copy", copy)
     (file,) = (tmp_path / "place" / "APP").glob(name)
     make_newer(file)
-    versions = ("version 3", "up to 2", "not changed") if "sets" in name else VERSIONS
+    versions = ("version 4", "up to 3", "not changed") if "sets" in name else VERSIONS
     before = file.read_bytes()
     fails("jetstream_backup_copy", copy, "newer_version", *versions)
     if not shared:

@@ -241,11 +241,11 @@ def test_damage_is_found(tmp_path: Path) -> None:
 def test_the_number_of_files_stays_small(sizes: list[int]) -> None:
     files: list[int] = []
     for size in sizes:
-        joined = count_to_join(files, size)
+        joined = count_to_join(files, size, 1 << 30)
         files = [*files[: len(files) - joined], sum(files[len(files) - joined :]) + size]
     assert len(files) <= MOST_FILES
     assert sum(files) == sum(sizes)
-    assert all(one > sum(files[number + 1 :]) for number, one in enumerate(files[:-1]))
+    assert all(7 * one > sum(files[number + 1 :]) for number, one in enumerate(files[:-1]))
 
 
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=60, deadline=None)

@@ -12,6 +12,7 @@ import datetime
 import gzip
 import os
 import random
+import re
 import tempfile
 import tracemalloc
 from pathlib import Path
@@ -30,9 +31,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.mani
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import (
     batch,
     coding,
+    compaction,
+    frames,
     journal,
     layout,
     marks,
+    pack_reader,
     points,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import remove_for_others
@@ -56,6 +60,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.store imp
 from .makers import write_set
 from .test_held_record import entry
 
+LINK = re.compile(rb"(?s)\xfe\x2c\x00\x00natsops-link.{32}")
 WRITTEN = parse_moment("20260101T000000Z")
 
 
@@ -65,6 +70,7 @@ class Memory(Store):
     def __init__(self, objects):
         super().__init__(parse_place("s3://bucket"))
         self.objects, self.log, self.fault = objects, [], None
+        self.has_ranges = True
 
     def put(self, key, chunks, _size):
         content, fails, arrives = b"".join(chunks), False, True
@@ -88,6 +94,11 @@ class Memory(Store):
     def chunks(self, key, size):
         self.log.append(("get", key, size))
         yield self.objects[key]
+
+    def part(self, key, span):
+        if span:
+            self.log.append(("get", key, len(span)))
+            yield self.objects[key][span.start : min(span.stop, self.size(key))]
 
     def list(self, prefix):
         found = [(key, one) for key, one in self.objects.copy().items() if key.startswith(f"{prefix}/")]
@@ -131,7 +142,7 @@ class History:
             data, manifests = dict(before), dict(previous.manifests)
             for stream in (*changed, *full, *(before.keys() - previous.files.keys())):
                 new, stage = os.urandom(size), Path(self.home, os.urandom(8).hex())
-                if stream in full or stream not in previous.files or len(previous.files[stream]) > 30:
+                if stream in full or stream not in previous.files:
                     stage = write_set(stage, name, {stream: new}) / stream
                     data[stream], manifests[stream] = new, load_manifest(str(stage))
                 else:
@@ -162,7 +173,7 @@ class History:
             source = Source(store, "APP", choose(store, "APP", name), self.keys[:1])
             assert source.index().streams.keys() == self.model[source.about.name].keys()
             for stream, files in source.index().streams.items():
-                parts = [source.read(one).removeprefix(BEGIN) for one in files]
+                parts = [LINK.sub(b"", source.read(one).removeprefix(BEGIN)) for one in files]
                 assert b"".join(parts[1:-1]) == self.model[source.about.name][stream]
         return store
 
@@ -191,7 +202,8 @@ def history(tmp_path):
 def short(monkeypatch):
     for module in (journal, points):
         monkeypatch.setattr(module, "SEGMENT", 8)
-    monkeypatch.setattr(batch, "_MOST_RANGES", 2)
+    monkeypatch.setattr(compaction, "MOST_NUMBERED", 5)
+    monkeypatch.setattr(compaction, "FAN_IN", 3)
 
 
 def new_keys():
@@ -325,7 +337,7 @@ def test_a_rekey_covers_every_point_and_survives_a_failure(history, encrypted):
     history.repository()[0].records.write("held", "A", b"record")
     store, new = Memory(history.objects), new_keys()
     keys = {"recipients": [str(new[0].to_public())], "metadata_recipients": [str(new[1].to_public())]}
-    store.fault = 32, False
+    store.fault = 12, False
     with pytest.raises(StoreError):
         rekey(store, "APP", **keys, identities=old, parallel=1, check=False)
     history.restores(*names)
@@ -341,7 +353,11 @@ def test_a_rekey_covers_every_point_and_survives_a_failure(history, encrypted):
     assert history.repository()[0].records.read("held", "A") == b"record"
     for key, content in history.objects.items():
         if "/data/" in key or "/journal/" in key:
-            pyrage.decrypt(content[content.index(b"age-enc") :], new[:1])
+            parts = [content[content.index(b"age-enc") :]]
+            if frames.is_framed(content):
+                parts = [one.content for _name, own in pack_reader.all_frames(store, key, len(content)) for one in own]
+            for part in parts:
+                pyrage.decrypt(part, new[:1])
 
 
 def test_the_cluster_state_gets_the_keys_of_the_account_once():

@@ -11,7 +11,7 @@ import itertools
 import json
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import layout
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import compaction, layout
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.journal import Entry
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
@@ -60,7 +60,9 @@ def test_a_stream_that_came_and_went_within_a_journal_is_found(history, monkeypa
 
 @pytest.mark.usefixtures("short")
 @pytest.mark.parametrize("old", [False, True])
-def test_a_point_after_a_lost_entry_is_exact_or_refused(history, old):
+def test_a_point_after_a_lost_entry_is_exact_or_refused(history, monkeypatch, old):
+    if old:
+        monkeypatch.setattr(compaction, "MOST_NUMBERED", 100)  # that release never compacts
     writer, steps = history.writer(), ["AB", "A", "AB", "", "AB", "C", "A", "ABC", "A", "B", "ABC", "ABC"]
     names = [history.interval(writer, changed) for changed in steps]
     if old:
@@ -83,7 +85,9 @@ def test_a_deleted_journal_costs_a_run_one_request(history):
     history.interval(history.writer(), "A")
     folder = first_journal(history).folder.rpartition("/")[0]
     history.interval(history.writer(continuous=False), "A")
+    markers = {key: b"" for key in history.objects if key.endswith(".journal")}
     history.prune()
+    history.objects.update(markers)  # they stay while chains of release 1.2.0 need their packs
     history.interval(writer := history.writer(continuous=False), "A")
     assert writer.store.log.count(("list", folder, 0)) == 1
 

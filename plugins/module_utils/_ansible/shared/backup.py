@@ -11,7 +11,7 @@ import math
 import typing as t
 
 from ..._backup.options import BackupOptions, Transfer
-from ..._backup.plan import MOST_MOMENTS
+from ..._backup.plan import UNLIMITED
 from ..._nats import units
 from ..._nats.errors import OptionsError
 from ..._nats.flow import USUAL
@@ -42,8 +42,7 @@ def chain_limits(params: t.Mapping[str, t.Any]) -> tuple[int, int]:
         return int(text), 0
     with contextlib.suppress(OptionsError):
         if text[-1:].isalpha() and (size := units.size(text, "chain_max")) > 0:
-            # With more increments, the stream would be transferred again.
-            return MOST_MOMENTS - 1, size
+            return UNLIMITED, size
     raise OptionsError(
         f"chain_max must be a number of incremental backups (such as 100) or a size (such as 2GiB), not {text!r}."
     )

@@ -140,6 +140,9 @@ class Interval(SetBackup):
             super()._options_for(info), chain_share=share, renew=renew, pool=pool, deletions=self._known.deletions
         )
 
+    def _with_chain_limit(self, options: BackupOptions) -> BackupOptions:
+        return options
+
     def _chain_share(self, stream: str) -> float:
         # The set before each merge stays, so chains that can be merged end together.
         return 1 if self._backups.can_merge else 1 - zlib.crc32(stream.encode()) % _GROUPS / (2 * _GROUPS)

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import itertools
 import os
 import typing as t
@@ -15,6 +14,7 @@ from ..._base.directories import link_file
 from ..._base.files import DATA, read_pieces, write_chunks
 from ..._snapshot.errors import FormatError
 from ..._snapshot.increments.join import count_to_join
+from ..._snapshot.increments.link import LinkedHash
 from ..._snapshot.increments.writer import BEGIN
 from ..manifest import FileDigest, Manifest, digest_of, in_chain, tails_of
 from ..writer import Increment
@@ -24,9 +24,10 @@ _COPY = 1 << 20
 
 
 def append_increment(path: str, manifest: Manifest, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
-    """See `PreviousBackups.append`."""
+    """Stage the files of the backup in `path` with one more increment. Raises FormatError and OSError."""
     files, tails = {one.name: one for one in manifest.files}, tails_of(manifest)
-    number = len(tails) - count_to_join([files[name].size for name in tails], increment.size)
+    base = sum(one.size for one in manifest.files if one.name not in tails)
+    number = len(tails) - count_to_join([files[name].size for name in tails], increment.size, base)
     joined = [_verified(path, files.pop(name)) for name in tails[number:]]
     for file in files.values():
         link_file(os.path.join(path, file.name), os.path.join(stage, in_chain(file).name), DATA)
@@ -39,7 +40,7 @@ def write_tail(target: str, increment: Increment, earlier: t.Sequence[t.Iterable
         os.rename(increment.path, target)
         return digest_of(target)
     own = read_pieces(increment.path, DATA, _COPY) if increment.path else (increment.content,)
-    hasher, size = hashlib.sha256(), 0
+    hasher, size = LinkedHash(), 0
 
     def pieces() -> t.Iterator[bytes]:
         nonlocal size
@@ -63,7 +64,7 @@ def _without_beginning(pieces: t.Iterable[bytes]) -> t.Iterator[bytes]:
 
 def _verified(directory: str, expected: FileDigest) -> t.Iterator[bytes]:
     """The content of a file. Raises FormatError at its end if it is not as `expected`."""
-    hasher = hashlib.sha256()
+    hasher = LinkedHash()
     for piece in read_pieces(os.path.join(directory, expected.name), DATA, min(_COPY, expected.size)):
         hasher.update(piece)
         yield piece

@@ -6,11 +6,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import stat
 import typing as t
 
-from ..._base.files import DATA, file_size
+from ..._base.files import DATA, file_size, make_directory, write_new
 from ..._base.lookup import names_in
 from ..._snapshot.ranges import Ranges
 from ..checks.backup import Backup, inspect, survey
@@ -29,6 +30,7 @@ class DirectoryBackups(PreviousBackups):
 
     can_merge = True
     small_stream = 1 << 20
+    long_chain = 10_000
 
     def glance(
         self, path: str, stream: str, *, digests: bool = False, known: Manifest | None = None
@@ -114,10 +116,16 @@ class DirectoryBackups(PreviousBackups):
         last = deletions.resolved()
         return last.gone if last else None
 
-    def append(self, backup: Backup, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
+    def extend(
+        self, backup: Backup, increment: Increment, stage: str, describe: t.Callable[[tuple[FileDigest, ...]], Manifest]
+    ) -> Manifest:
         from .append import append_increment  # noqa: PLC0415  it loads slowly
 
-        return append_increment(backup.path, t.cast("Manifest", backup.manifest), increment, stage)
+        with contextlib.suppress(FileExistsError):
+            make_directory(stage)
+        manifest = describe(append_increment(backup.path, t.cast("Manifest", backup.manifest), increment, stage))
+        write_new(os.path.join(stage, MANIFEST), manifest.dump())
+        return manifest
 
 
 DIRECTORIES = DirectoryBackups()

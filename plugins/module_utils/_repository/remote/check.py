@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 import functools
@@ -24,6 +25,7 @@ from ..._nats.model import Json
 from ..._snapshot.check.file import check_file
 from ..._snapshot.data import Moved, Remote, ignore
 from ..._snapshot.errors import FormatError
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.report import ERROR, Problem, SnapshotReport
 from ..._store.place import LOST, MissingObjectError, StoreError, ignoring
 from ..checks.backup import Backup, Increments, concluded, last_good_text, read_increments
@@ -48,19 +50,19 @@ from .history import LastGood
 from .index import Files
 from .journal import Journal, marker_key, set_key
 from .outline import download
-from .packs import Unpacked
-from .parallel import REQUESTS
+from .pack_reader import all_frames
+from .packs import matches_name
+from .parallel import REQUESTS, read_each
 from .repository import StoreRepository
 from .results import SAVE_EVERY
 from .sets import Source, choose
+from .unpacked import Unpacked
 
 # Each check holds two parts of a download in memory.
 _PARALLEL = 2
 _DIFFERS = "digest_differs"
 # The key is one for the set's data. So an object that it cannot open was exchanged.
 _DAMAGE = (*LOST, "wrong_key")
-#: Recipients, files and level.
-_Key = tuple[tuple[str, ...], Files, str]
 T = t.TypeVar("T")
 
 
@@ -81,7 +83,7 @@ class StoreReader(RepositoryReader):
         #: Why sets could not be opened, by their names.
         self._trouble: dict[str, str] = {}
         # A backup is read once, also if several sets share it.
-        self._done: dict[_Key, Backup] = {}
+        self._done: dict[t.Hashable, Backup] = {}
         #: The earlier points of journals, each with the streams whose chains end there.
         self._earlier: dict[str, Source] = {}
         self._recording, self._saved = threading.Lock(), time.monotonic()
@@ -159,6 +161,8 @@ class StoreReader(RepositoryReader):
                 "jetstream_backup_info lists the times that remain restorable."
             )
             self.lost.append(Note("repository_damaged", text, cause="journal_entry"))
+        with ignoring(*LOST):  # damage to its last point is reported with that set
+            self._check_compacted(self.repository.source(journal.listed()[0]))
         # A run that was killed right after the first entry has not written the head yet.
         if (journal.derived and journal.end) or journal.id not in catalog.markers:
             key = set_key(self._account, journal.first) if journal.derived else marker_key(self._account, journal.id)
@@ -167,6 +171,47 @@ class StoreReader(RepositoryReader):
                 "The next backup rewrites it, unless the next prune deletes its journal."
             )
             self.warnings.append(Note("repository_damaged", text, cause="journal_head"))
+
+    def _check_compacted(self, source: Source) -> None:
+        """Report damage to the packs that only earlier points of a journal use. `source`: its last point."""
+        store, about, index = self._store, source.about, source.index()
+        used = index.numbered_packs()
+        numbered = {
+            layout.pack_digest(folder, number): (f"{self._account}/{folder}", number)
+            for folder, numbers in about.packs.items()
+            for number in numbers.without(used.get(folder, Ranges())).each()
+        }
+
+        def problem(digest: str) -> str:
+            """The pack, if it is damaged."""
+            folder, number = numbered.get(digest, ("", 0))
+            key = f"{folder}/{number}-*" if folder else layout.data_key(self._account, digest, about.recipients)
+            with ignoring(*LOST):
+                if folder:
+                    listed = source.packs_listed.require(store, folder, about.recipients, Ranges.of([number]))
+                    return "" if matches_name(store, listed[number]) else key
+                for _member, frames in all_frames(store, key, store.size(key)):
+                    collections.deque(frames, maxlen=0)
+                return ""
+            return key
+
+        found = read_each(problem, (*numbered, *sorted(about.shared.difference(index.shared))) if about.framed else ())
+        if (lost := list(filter(None, found.values()))) and not self._exists(about.name):
+            return
+        for digest, key in found.items():
+            file = FileDigest("", 0, digest)
+            with self._recording:
+                known = self.repository.results.is_damaged(source, (file,))
+            if key or known:
+                note = vars(FullCheck("", now(), not key, (_DIFFERS,) if key else ()))
+                self._record(source, (file,), CHECKED, note, file if key else None, about.first)
+        if lost:
+            text = (
+                f"{store.place}: packs of earlier recovery points are missing or damaged: {listing(lost, 3)}. "
+                "Point-in-time restores use their compacted copies, and jetstream_backup_info lists the times that "
+                "remain restorable."
+            )
+            self.lost.append(Note("repository_damaged", text, cause="journal_entry"))
 
     def history(self, *, window: bool = False) -> t.Iterator[tuple[Manifest, Member]]:
         names = [one.name for one in self._all_heads]
@@ -285,7 +330,7 @@ class StoreReader(RepositoryReader):
 
     def check(self, path: str, level: str = "none", stop: Stop | None = None, moved: Moved = ignore) -> Backup:
         source, files = self._backup(path)
-        key = (source.about.recipients, files, level)
+        key = _check_key(source, files, level)
         if (point := source.about.point) and level != "none" and self._reads_history:
             self._reads.once(point.journal.id, lambda: self._check_journal(point.journal))
         self._done[key] = self._reads.once(key, lambda: self._check(path, level, stop, moved))
@@ -372,11 +417,16 @@ class StoreReader(RepositoryReader):
         """Whether every backup of a set has passed a full check, and one of them in this run."""
         source = self.repository.source(os.path.basename(path))
         levels = {
-            directory_of(path, name): "full" if (source.about.recipients, files, "full") in self._done else "none"
+            directory_of(path, name): "full" if _check_key(source, files, "full") in self._done else "none"
             for name, files in source.index().streams.items()
         }
         checks = (last_check(self.check(*one)) for one in levels.items())
         return "full" in levels.values() and all(one and one.valid for one in checks)
+
+
+def _check_key(source: Source, files: Files, level: str) -> t.Hashable:
+    """Equal for checks that read the same objects."""
+    return source.about.recipients, files, tuple(map(source.copy_of, files)), level
 
 
 def _with_last_good(backup: Backup, good: LastGood) -> Backup:
@@ -410,9 +460,8 @@ def _inspect(objects: _Objects, path: str, level: str, stop: Stop | None, moved:
                 content, problems = parse_backup_json(objects.read(file, BACKUP_FILE))
             elif file == data:
                 known = int((content.get("state") or {}).get("bytes") or 0)
-                report = objects.once(
-                    file, level, functools.partial(check_file, objects.remote(file), level, stop, known, moved)
-                )
+                check = functools.partial(check_file, objects.remote(file), level, stop, known, moved)
+                report = objects.once(file, level, check)
                 problems += report.problems
             else:
                 objects.once(file, "digest", functools.partial(objects.hash, file, moved))
@@ -450,7 +499,7 @@ class _Objects:
         """Read a file, unless another backup has the same one."""
         if (file := self.files.get(name)) is None:
             return read()
-        return self._reads.once((self._source.about.recipients, file, self._source.anchor(file), purpose), read)
+        return self._reads.once((self._source.about.recipients, file, self._source.copy_of(file), purpose), read)
 
     def hash(self, name: str, moved: Moved) -> None:
         """Compare a file with its digest."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import hashlib
+import itertools
 import typing as t
 import zlib
 
@@ -17,6 +18,8 @@ from ..._store.store import MIB
 
 GZIP = b"\x1f\x8b"
 _GZIP_WINDOW = 31
+#: Parsing a recipient can start a process.
+keys_of = functools.lru_cache(maxsize=8)(recipients_of)
 
 
 @functools.lru_cache(maxsize=8)
@@ -31,9 +34,20 @@ def suffix(recipients: t.Sequence[str]) -> str:
     return f".{_digest(tuple(recipients))}.age" if recipients else ""
 
 
-def sealed(chunks: t.Iterable[bytes], recipients: t.Sequence[str]) -> t.Iterable[bytes]:
+class Sealed(bytes):
+    """The first chunk of a pack. Its frames are encrypted already."""
+
+
+def sealed(chunks: t.Iterable[bytes], recipients: t.Sequence[str]) -> t.Iterator[bytes]:
     """The chunks, encrypted if there are recipients."""
-    return encrypted(chunks, recipients_of(recipients)) if recipients else chunks
+    rest = iter(chunks)
+    first = list(itertools.islice(rest, 1))
+    every = itertools.chain(first, rest)
+    yield from (
+        encrypted(every, keys_of(tuple(recipients)))
+        if recipients and not (first and isinstance(first[0], Sealed))
+        else every
+    )
 
 
 def compressed(chunks: t.Iterable[bytes], *, fast: bool = False) -> t.Iterator[bytes]:

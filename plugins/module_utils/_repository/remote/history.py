@@ -29,10 +29,10 @@ from . import layout
 from .index import Files
 from .journal import Entry, Journal
 from .listing import StoredData
-from .packs import Unpacked
 from .parallel import read_each
 from .results import recorded_damage
 from .sets import ListedPacks, Source, set_heads
+from .unpacked import Unpacked
 
 # The points after a time are tried at growing distances: a stream can be behind for a while.
 _DISTANCES = (1, 1, 1, 2, 4, 16, 64, 256, 1024)
@@ -81,8 +81,8 @@ class History:
         self._results = functools.cache(lambda: recorded_damage(holdings()))
         self._sizes = functools.cache(lambda: holdings().sizes)
         self._packs, self._reads = ListedPacks(), Reads()
-        #: The files that this run has found damaged, each with its `Source.anchor`.
-        self._broken: set[tuple[str, str]] = set()
+        #: The files that this run has found damaged, each as its `Source.copy_of`.
+        self._broken: set[t.Hashable] = set()
         self._last_good: dict[tuple[str, int, int], LastGood] = {}
 
     @functools.cached_property
@@ -155,7 +155,7 @@ class History:
 
     def distrust(self, source: Source, file: FileDigest) -> None:
         """Note that this run has found a file damaged."""
-        self._broken.add((file.sha256, source.anchor(file)))
+        self._broken.add(source.copy_of(file))
 
     def is_intact(self, source: Source, stream: str) -> bool:
         """Whether neither the listings, nor recorded results, nor this run show damage in a backup."""
@@ -163,7 +163,7 @@ class History:
         with ignoring(*LOST):
             for file in files:
                 source.require_listed(file)
-            found = any((file.sha256, source.anchor(file)) in self._broken for file in files)
+            found = self._broken and any(source.copy_of(file) in self._broken for file in files)
             return not (found or self._results().is_damaged(source, files))
         return False
 
@@ -175,7 +175,8 @@ class History:
 
     def last_good(self, name: str) -> LastGood:
         """What is left before the damage in a set. The time is 0 if nothing is."""
-        key = name, len(self._broken), len(Unpacked.of(self._store).damaged)
+        read = Unpacked.of(self._store)
+        key = name, len(self._broken), len(read.damaged) + len(read.reader.damage)
         if key not in self._last_good:
             self._last_good[key] = self._find_last_good(name)
         return self._last_good[key]
@@ -218,7 +219,7 @@ class History:
             return Increments(0, after, problem=wrong_digest(file.name))
 
         def tails(name: str, after: int) -> Increments:
-            return self._reads.once((files[name], source.anchor(files[name])), lambda: read(files[name], after))
+            return self._reads.once((files[name], source.copy_of(files[name])), lambda: read(files[name], after))
 
         with ignoring(*LOST, *_CLOSED), contextlib.suppress(InvalidBackupError):
             source.require(one for one in files.values() if one.name not in TAILS)

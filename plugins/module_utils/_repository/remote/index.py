@@ -5,15 +5,19 @@
 """The index of a set: its set file, the files of each stream, and where those are that have no object of their own.
 
 Format 1 is one JSON document. Format 2 is gzip: a line with the set file, then a line for each stream, followed by its
-inline files. Digests that repeat are close together there, so they are stored about once.
+inline files. Digests that repeat are close together there, so they are stored about once. A point that changes
+`Index.shared` lists all streams, because their locations refer to it.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import functools
 import io
 import json
+import operator
 import typing as t
+import zlib
 
 from ..._base import shapes as s
 from ..._nats.model import Json
@@ -26,15 +30,20 @@ from ..local.directory import MANIFEST
 from ..local.set_file import Member, SetFile, content_of, parse
 from ..manifest import FileDigest
 from .coding import GZIP, compressed, decompressed
-from .packs import FOLDER, Packed
+from .frames import MEMBER_BYTES
+from .packs import FOLDER, Packed, positions
 
 # Stands for the time of the set's last check, so that an idle stream does not change from point to point.
 _CHECKED = "1970-01-01T00:00:00Z"
 _INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(formats.FILE))}, only=True)
-_FIRST = s.record({"set_file": s.text, "removed": s.listed(s.text)})
+_FIRST = s.record(
+    {"set_file": s.text, "removed": s.listed(s.text)}, {"shared": s.listed(formats.SHA256), "shared_crc": s.count}
+)
 RANGES = s.listed(s.listed(s.count))
 _PACKED = s.record(
-    {"source": s.matching(f"[0-9a-f]{{64}}|{FOLDER}", "a pack"), "member": s.text, "numbers": RANGES}, only=True
+    {"source": s.matching(f"[0-9a-f]{{64}}|{FOLDER}|", "a pack"), "member": s.text, "numbers": RANGES},
+    {"shared": s.matching("[0-9a-f]+", "a bit mask"), "stored": s.count},
+    only=True,
 )
 _STREAM = s.record(
     {"of": s.text, "files": s.listed(formats.FILE), "packed": s.mapped(_PACKED), "inline": s.listed(s.text)}
@@ -46,12 +55,40 @@ Files = tuple[FileDigest, ...]
 
 @dataclasses.dataclass(frozen=True)
 class Index:
-    """`set_file`: its text. `inline`, `packed`: by the digests of the files."""
+    """`set_file`: its text. `inline`, `packed`: by the digests of the files. `shared`: the digests of packs."""
 
     set_file: str
     streams: t.Mapping[str, Files]
     inline: t.Mapping[str, bytes] = dataclasses.field(default_factory=dict)
     packed: t.Mapping[str, Packed] = dataclasses.field(default_factory=dict)
+    shared: tuple[str, ...] = ()
+
+    def shared_packs(self, where: Packed) -> list[str]:
+        """The digests of the packs of a file that are not numbered."""
+        if where.is_framed or where.numbers:
+            return [self.shared[at] for at in positions(where.shared)]
+        return [where.source]
+
+    def all_shared_packs(self) -> list[str]:
+        """The same for all its files."""
+        old = (one.source for one in self.packed.values() if not (one.is_framed or one.numbers))
+        return list(dict.fromkeys((*self.shared, *old)))
+
+    def without_unused_packs(self) -> Index:
+        """The index without the shared packs that hold none of its files."""
+        used = positions(functools.reduce(operator.or_, (one.shared for one in self.packed.values()), 0))
+        if len(used) == len(self.shared):
+            return self
+        unused = sorted(set(range(len(self.shared))).difference(used), reverse=True)
+
+        @functools.cache
+        def renumbered(mask: int) -> int:
+            for at in unused:
+                mask = mask >> (at + 1) << at | mask & ((1 << at) - 1)
+            return mask
+
+        packed = {digest: one._replace(shared=renumbered(one.shared)) for digest, one in self.packed.items()}
+        return dataclasses.replace(self, packed=packed, shared=tuple(self.shared[at] for at in used))
 
     def numbered_packs(self) -> dict[str, Ranges]:
         """The numbered packs that its files need, by their folders."""
@@ -91,13 +128,14 @@ def packed_bytes(about: SetFile, index: Index, since: tuple[SetFile, Index] | No
     text = content_of(dataclasses.replace(about, streams=changed)).decode()
 
     def parts() -> t.Iterator[bytes]:
-        yield _encode({"set_file": text, "removed": sorted(known.keys() - members.keys())}).encode() + b"\n"
+        shared = {"shared_crc": _checksum(index.shared)} if since else {"shared": index.shared}
+        yield _encode({"set_file": text, "removed": sorted(known.keys() - members.keys()), **shared}).encode() + b"\n"
         for name, files in index.streams.items():
             if files == before.streams.get(name):
                 continue
             inline = [one for one in files if one.sha256 in index.inline and one.sha256 not in before.inline]
             packed = {
-                one.name: {**where._asdict(), "numbers": where.numbers.pairs}
+                one.name: _dump_location(where)
                 for one in files
                 if (where := index.packed.get(one.sha256)) and where is not before.packed.get(one.sha256)
             }
@@ -105,6 +143,22 @@ def packed_bytes(about: SetFile, index: Index, since: tuple[SetFile, Index] | No
             yield b"".join((_encode(line).encode(), b"\n", *(index.inline[one.sha256] for one in inline)))
 
     return b"".join(compressed(parts())), len(changed)
+
+
+def _checksum(shared: t.Iterable[str]) -> int:
+    return zlib.crc32("".join(shared).encode())
+
+
+def _dump_location(where: Packed) -> Json:
+    framed = {"shared": f"{where.shared:x}", "stored": where.stored} if where.is_framed else {}
+    return {"source": where.source, "member": where.member, "numbers": where.numbers.pairs, **framed}
+
+
+def _load_location(one: Json, shared: t.Sized) -> Packed:
+    mask, stored = int(one.get("shared") or "0", 16), one.get("stored") or 0
+    if mask >> len(shared) or (stored and len(bytes.fromhex(one["member"])) != MEMBER_BYTES):
+        raise ValueError("a file has an invalid location")
+    return Packed(one["source"], one["member"], Ranges(one["numbers"]), mask, stored)
 
 
 def parse_index(content: bytes, where: str, changes: t.Iterable[bytes] = ()) -> Index:
@@ -134,10 +188,15 @@ def _replay(contents: t.Sequence[bytes], where: str) -> Index:
     streams: dict[str, Files] = {}
     inline: dict[str, bytes] = {}
     packed: dict[str, Packed] = {}
+    shared: tuple[str, ...] = ()
     for content in contents:
         lines = io.BytesIO(b"".join(decompressed([content], f"{where}: the backup set index", DOCUMENT)))
         first = formats.read(lines.readline(), _FIRST, formats.MOST_STORED)
         about = parse(first["set_file"].encode(), where)
+        if first.get("shared") is not None:
+            shared = tuple(first["shared"])
+        elif (first.get("shared_crc") or 0) != _checksum(shared):
+            raise ValueError("its list of packs is missing")
         members.update(about.streams)
         for name in first["removed"]:
             members.pop(name, None)
@@ -148,10 +207,10 @@ def _replay(contents: t.Sequence[bytes], where: str) -> Index:
                 if file.name in body["inline"]:
                     inline[file.sha256] = lines.read(min(file.size, DOCUMENT))
                 elif one := body["packed"].get(file.name):
-                    packed[file.sha256] = Packed(one["source"], one["member"], Ranges(one["numbers"]))
+                    packed[file.sha256] = _load_location(one, shared)
     text = content_of(dataclasses.replace(about, streams=_with_time(members, _CHECKED, about.checked))).decode()
     streams = {name: files for name, files in streams.items() if name in members and members[name].digest}
-    return trimmed(Index(text, streams, inline, packed))
+    return trimmed(Index(text, streams, inline, packed, shared))
 
 
 def trimmed(index: Index) -> Index:

@@ -15,14 +15,13 @@ import typing as t
 
 from ..._base.directories import remove_path
 from ..._base.files import make_directories, write_new
-from ..._snapshot.ranges import Ranges
 from ..._store.store import MIB
 from ..._store.versions import Locks
 from ..content import Content
 from ..local.directory import MANIFEST, os_errors
 from ..local.set_file import SetFile
 from ..local.sets import BackupSet
-from ..manifest import FileDigest, Manifest
+from ..manifest import FileDigest
 from ..writer import Stop
 from . import layout
 from .commits import mark_committed
@@ -30,7 +29,6 @@ from .inherited import Heir
 from .journal import Journal, marker_key, set_key
 from .marks import Mark, Turns
 from .outline import Outlines
-from .packs import put_numbered
 from .points import Points, is_due
 from .results import REFRESH
 from .sending import CopyOptions
@@ -38,14 +36,11 @@ from .writer import StoreWriter
 
 # A snapshot of up to so many bytes goes into the pack, until that has `_MOST_SNAPSHOTS` of them.
 _SMALL, _MOST_SNAPSHOTS = MIB, 256 * MIB
-_PACKS_IN_FOLDER = 10_000
 _LOCK_SLACK = datetime.timedelta(hours=12)
 
 
 class JournalWriter(StoreWriter):
     """Keeps what it knows from turn to turn, until another run writes or a commit fails."""
-
-    _BATCHED = 64 * MIB
 
     def __init__(self, outlines: Outlines, copies: CopyOptions, heir: Heir, turns: Turns) -> None:
         super().__init__(outlines, copies, heir)
@@ -67,21 +62,21 @@ class JournalWriter(StoreWriter):
         recent = self._committed and time.monotonic() < self._refresh_at
         self._unmarked = None  # after a failure, the store may not respond
         # What a failed turn has uploaded can have been pruned since.
-        self._unchanged = self._committed = bool(
-            recent and not self._sent and self._points and self._points.is_current()
-        )
-        self._sent, self._snapshots = [], 0
-        if self._unchanged:
-            self._marks, self._notes = [], []
+        unchanged = bool(recent and not self._sent and self._points and self._points.is_current())
+        if unchanged:
+            self._committed = False  # in case a download fails
             self._batch.reset(self._index)
+            unchanged = not self._batch.is_due or self._gather()
+        self._unchanged = self._committed = unchanged
+        self._sent, self._snapshots = [], 0
+        if unchanged:
+            self._marks, self._notes = [], []
             yield
             return
         self._forget()
         self._outlines.clear()
         with super().turn(stop):
-            last, batch, locks = self._last, self._batch, self._copies.locks
-            in_use = last is not None and self._is_reusable(last) and batch.folder in last.packs
-            batch.interrupt(keep_folder=in_use and batch.number < _PACKS_IN_FOLDER)
+            last, locks = self._last, self._copies.locks
             if last and is_due(last):
                 self._points = None
             self._refresh_at = time.monotonic() + min(REFRESH, _slack(locks).total_seconds() if locks else REFRESH)
@@ -99,13 +94,13 @@ class JournalWriter(StoreWriter):
         # Confirming a set outside of a journal would write its whole index in every interval.
         return super().needs_new_set() or bool(self._last and not self._points)
 
-    def _packs(self, file: Content, manifest: Manifest) -> bool:
+    def _packs(self, file: Content) -> bool:
         if layout.is_document(file.digest):
             self._batch.add_inline(file.digest.name, b"".join(file.chunks()))
         elif file.digest.size <= _SMALL and self._snapshots < _MOST_SNAPSHOTS:
             self._snapshots += self._batch.add(file.digest.name, file.chunks()).size
         else:
-            return super()._packs(file, manifest)
+            return False
         return True
 
     def _send(self, files: t.Sequence[Content]) -> None:
@@ -118,6 +113,11 @@ class JournalWriter(StoreWriter):
         # The last set with a lost stream has to be listed, so its journal ends with it.
         ends = bool(new and last and last.name in needed)
         usual = self._unchanged and not ends and needed.issubset(last.needs if last else ())
+        self._batch.select(self._streams(file))
+        # Numbered packs never outlive their journal.
+        if self._can_compact and (self._batch.is_due or not usual):
+            self._batch.compact()
+        self._batch.write_shared(with_additions=False)
         with contextlib.ExitStack() as marks:
             if points and self._unchanged and (self._sent or not usual or not self._store.conditional):
                 self._marks = [marks.enter_context(self._turns.take())]
@@ -135,19 +135,9 @@ class JournalWriter(StoreWriter):
         written = [f"{account}/data/{self._keys.name_of(one)}" for one in self._sent]
         for key in written if usual else ():
             store.size(key)  # without a mark, a prune can have taken it for the data of a deleted set
-        pack = Ranges()
-        # Even an empty pack tells retention that this run uses the folder.
-        if batch.select(streams) or not usual:
-            number = batch.next_pack(points.journal.id)
-            written.append(
-                put_numbered(store, f"{account}/{batch.folder}", number, batch.pack(), self._keys.recipients)
-            )
-            batch.stored_in(batch.folder, number)
-            pack = Ranges.of([number])
+        written += batch.write_numbered(points.journal.id)
         index = batch.index(streams)
         about = self._described(name, file, index)
-        packs = {**about.packs, batch.folder: pack.joined(about.packs.get(batch.folder, pack))}
-        about = dataclasses.replace(about, packs=packs)
         if locks := self._copies.locks:
             locks.advance()
         prolongs = locks if locks and not usual and self._locks_are_due(points, locks) else None

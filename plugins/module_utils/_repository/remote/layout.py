@@ -9,6 +9,7 @@
 once. With recipients, it is `<sha256>.<recipients>.age`. So data for other recipients is another object.
 
 A set has format 2 only if it needs it: for metadata recipients, for packs (`packs.py`), or in a journal (`journal.py`).
+It has format 3 if its packs have frames (`frames.py`).
 """
 
 from __future__ import annotations
@@ -41,14 +42,15 @@ from .index import RANGES
 from .journal import FORMAT, HEAD_BYTES, ID, MARKER, Entry, Journal, set_key
 from .parallel import read_each
 
+FRAMED = 3
 #: In place of the index of a point, which is in the entries of its journal.
 NO_INDEX = FileDigest("", 0, "0" * 64)
 #: What follows the first fields of a set's object.
 END_OF_HEAD = b', "index": {'
-_OBJECT = s.record({"sha256": formats.SHA256, "size": s.count}, {"metadata": s.flag}, only=True)
+_OBJECT = s.record({"sha256": formats.SHA256, "size": s.count}, {"metadata": s.flag, "shared": s.flag}, only=True)
 _SET = s.record(
     {
-        "place": s.one_of(1, FORMAT),
+        "place": s.one_of(1, FORMAT, FRAMED),
         "finished_at": s.moment,
         "complete": s.flag,
         "recipients": s.listed(s.text),
@@ -126,6 +128,9 @@ class StoredSet:
     #: Whether some files have no object of their own. Then `size` is that of all files.
     packed: bool = False
     size: int = 0
+    #: Whether it has packs with frames, and the digests of those among `objects`.
+    framed: bool = False
+    shared: frozenset[str] = frozenset()
     #: The numbered packs by their folders. These and `objects` of a point include those of the points before it.
     packs: t.Mapping[str, Ranges] = dataclasses.field(default_factory=dict, hash=False)
     point: Point | None = None
@@ -211,6 +216,11 @@ def folder_digest(folder: str) -> str:
     return hashlib.sha256(folder.encode()).hexdigest()
 
 
+def pack_digest(folder: str, number: int) -> str:
+    """The same for one of its packs."""
+    return folder_digest(f"{folder}/{number}")
+
+
 def is_document(file: FileDigest) -> bool:
     """Whether a file of a backup only describes it."""
     return file.name.endswith(".json")
@@ -251,7 +261,7 @@ def set_json(one: StoredSet) -> Json:
     """The fields of a set's object."""
     is_new = one.packed or one.metadata_recipients
     body: Json = {
-        "place": FORMAT if is_new else 1,
+        "place": FRAMED if one.framed else FORMAT if is_new else 1,
         "finished_at": one.finished_at,
         "complete": one.complete,
         "recipients": list(one.recipients),
@@ -261,7 +271,9 @@ def set_json(one: StoredSet) -> Json:
         **one.timing.dump(),
         "index": _object(one.index),
         "objects": [
-            _object(each) | ({"metadata": True} if is_new and each.sha256 in one.metadata else {})
+            _object(each)
+            | ({"metadata": True} if is_new and each.sha256 in one.metadata else {})
+            | ({"shared": True} if each.sha256 in one.shared else {})
             for each in one.objects
         ],
     }
@@ -285,7 +297,7 @@ def parse_head(content: bytes, name: str, where: str) -> SetHead:
     beginning, more, _objects = content.partition(END_OF_HEAD)
     try:
         body = formats.document(beginning + b"}" if more else content)
-        formats.require_known(body, f"{where}: backup set {name}", "place", FORMAT)
+        formats.require_known(body, f"{where}: backup set {name}", "place", FRAMED)
         s.check(body, _HEAD)
     except ValueError as exc:
         raise StoreError(f"{where}: cannot read backup set {name}: {exc}.", error="backup_invalid") from None
@@ -304,15 +316,15 @@ def write_set(store: Store, account: str, about: StoredSet) -> None:
     store.put(set_key(account, about.name), [content], len(content))
 
 
-def read_set(store: Store, account: str, name: str) -> StoredSet:
-    """A set by its name, also a point that is not listed. Raises StoreError."""
+def read_set(store: Store, account: str, name: str, catalog: Catalog | None = None) -> StoredSet:
+    """A set by its name, also a point that is not listed. `catalog` saves a listing. Raises StoreError."""
     key = set_key(account, name)
     try:
         return parse_set(store.read(key), name, f"{store.place}: {key}")
     except StoreError as exc:
         if exc.error not in LOST:
             raise
-        journal = Catalog(store, account).journal_of(name)
+        journal = (catalog or Catalog(store, account)).journal_of(name)
         if journal is None or (entry := journal.point(name)) is None:
             raise
     return point_of(journal, entry)
@@ -374,7 +386,7 @@ def parse_set(content: bytes, name: str, where: str) -> StoredSet:
 
 
 def _set_of(body: Json, name: str, where: str) -> StoredSet:
-    formats.require_known(body, where, "place", FORMAT)
+    formats.require_known(body, where, "place", FRAMED)
     s.check(body, _SET)
     about = (body["finished_at"], body["complete"], tuple(body["recipients"]))
     names = tuple(body.get("names") or ())
@@ -391,6 +403,8 @@ def _set_of(body: Json, name: str, where: str) -> StoredSet:
         merging=tuple(body.get("merging") or ()),
         timing=Timing.load(body),
         packed=bool(body.get("packed")),
+        framed=body["place"] == FRAMED,
+        shared=frozenset(sys.intern(one["sha256"]) for one in body["objects"] if one.get("shared")),
         size=body.get("size") or 0,
         packs={one["folder"]: Ranges(one["numbers"]) for one in body.get("packs") or ()},
     )

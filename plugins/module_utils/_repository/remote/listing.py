@@ -11,6 +11,7 @@ as it is now. Damage below the store, on its disks, changes no tag: only a check
 from __future__ import annotations
 
 import dataclasses
+import functools
 import hashlib
 import typing as t
 
@@ -36,6 +37,9 @@ class StoredData:
         self._good: dict[str, bool] = {}
         self._new: set[str] = set()
         self._packs: dict[tuple[str, str], Ranges] = {}
+        self._listed_for = ""
+        self._listings: dict[str, dict[str, list[Stored]]] = {}
+        self._archived = functools.cache(lambda prefix: set(store.archived(prefix)))
         self._downloaded: dict[str, bool] = {}
         self._objects = layout.stored_objects(self.store, self.account)
         if at_once and self._objects:
@@ -74,11 +78,24 @@ class StoredData:
             self._packs[about.name, folder] = self._good_packs(about, folder)
         return not numbers.without(self._packs[about.name, folder])
 
+    def _folder(self, about: layout.StoredSet, folder: str, parent: str) -> list[Stored]:
+        """The objects in a folder, from one listing of `parent` for each set: a journal has many folders."""
+        if self._listed_for != about.name:
+            self._listed_for, self._listings = about.name, {}
+        if parent not in self._listings:
+            found: dict[str, list[Stored]] = {}
+            for one in self.store.list(parent):
+                found.setdefault(one.key.rpartition("/")[0], []).append(one)
+            self._listings[parent] = found
+        return self._listings[parent].get(folder, [])
+
     def _good_packs(self, about: layout.StoredSet, folder: str) -> Ranges:
         """A set has too many packs to record their tags. So their times show which ones to check."""
         prefix, key, needed = f"{self.account}/{folder}", about.key(self.account), about.packs.get(folder, Ranges())
-        packs = {n: one for n, one in numbered(self.store, prefix, about.recipients).items() if n in needed}
-        commit = next((one for one in self.store.list(key.rpartition("/")[0]) if one.key == key), None)
+        listed = self._folder(about, prefix, prefix.rpartition("/")[0])
+        packs = {n: one for n, one in numbered(listed, about.recipients).items() if n in needed}
+        sets = key.rpartition("/")[0]
+        commit = next((one for one in self._folder(about, sets, sets) if one.key == key), None)
         if not (packs and commit):
             return Ranges()
         lost = {packs[n].key for n in rewritten(packs, commit.modified) if not self.is_intact(packs[n])}
@@ -86,7 +103,7 @@ class StoredData:
             # A lifecycle rule takes the oldest one first.
             if any(self.store.archived_among([packs[min(packs)].key])):
                 return Ranges()
-            lost.update(self.store.archived(prefix))
+            lost.update(self._archived(prefix.rpartition("/")[0]))
         return Ranges.of(sorted(n for n, one in packs.items() if one.key not in lost))
 
     def is_intact(self, pack: Stored) -> bool:

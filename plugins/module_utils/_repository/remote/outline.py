@@ -145,6 +145,7 @@ class Outlines:
             source.sizes = sizes
             every = {directory_of(os.path.join(self.path, name), one): own for one, own in index.streams.items()}
             files = {path: own for path, own in every.items() if path in new}
+            source.want(file for own in files.values() for file in own)
             for path in files:
                 stream = os.path.basename(path)
                 with store_errors(f"No stream was changed, because the selected stream {stream} cannot be restored. "):
@@ -168,6 +169,7 @@ class Outlines:
         """See `Repository.data`."""
         source, index = self._opened[opened.name]
         directory = directory_of(opened.path, stream)
+        source.want(index.streams[stream])
         try:
             files = download(source, directory, index.streams[stream], stop)
         except StoreError as exc:

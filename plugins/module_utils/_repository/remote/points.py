@@ -23,6 +23,8 @@ from .packs import NAME
 
 # A checkpoint follows when the changes since the last one have listed each stream so often, on average.
 _REPLAYED = 4
+# So many packs take as much space in a checkpoint as one stream.
+_PACKS_PER_STREAM = 8
 _LONGEST = datetime.timedelta(days=1)
 _SUPERSEDED = 64 * MIB
 
@@ -69,6 +71,8 @@ class Points:
             metadata=last.metadata | about.metadata,
             packs={**last.packs, **packs},
             packed=True,
+            framed=last.framed or about.framed,
+            shared=last.shared | about.shared,
             locked=last.locked or about.locked,
             timing=about.timing._replace(since=last.timing.since),
         )
@@ -89,7 +93,8 @@ class Points:
             del public["objects"], public["index"]
         else:
             self._base, public = number, layout.set_json(about)
-        if since is None or self._changes >= _REPLAYED * len(file.streams):
+        size = len(file.streams) + len(index.shared) // _PACKS_PER_STREAM
+        if since is None or since[1].shared != index.shared or self._changes >= _REPLAYED * size:
             since, self._checkpoint, self._changes = None, number, 0
         content, changes = packed_bytes(file, index, since)
         public.update(name=about.name, base=self._base, checkpoint=self._checkpoint)

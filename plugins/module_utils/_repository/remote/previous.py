@@ -6,13 +6,14 @@
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
 import os
 import typing as t
 import zlib
 
 from ..._base.directories import remove_path
-from ..._base.files import DATA, read_pieces
+from ..._base.files import DATA, make_directory, read_pieces
 from ..._base.lookup import exists
 from ..._nats.model import Json
 from ..._snapshot.report import ERROR, Problem
@@ -23,20 +24,26 @@ from ..local.directory import MANIFEST, TAILS
 from ..manifest import FileDigest, Manifest, in_chain, tails_of
 from ..writer import Increment, PreviousBackups
 from .batch import Batch
+from .pack_reader import FIRST_READ
 
-# A slow stream would otherwise keep the packs of all streams for weeks, and its restore would download them.
+# Each set lists its shared packs, and object lock needs a request for each.
 _MOST_PACKS = 40_000
+# A run begins a new file if the last one has this share of all increments. So their number grows with the logarithm of
+# their size. Finished files are verified once for all sets, and stay usable if a later one is damaged.
+_LAST_SHARE = 0.25
 
 
 class StoredBackups(PreviousBackups):
-    """The backups of the newest set. Increments of up to `batched` bytes go into `batch`."""
+    """The backups of the newest set. Increments go into `batch`."""
 
     can_merge = False
+    compresses = True
+    long_chain = 1_000
     # An upload costs more than a local write, so the limit is lower than in a directory.
     small_stream = 8 << 10
 
-    def __init__(self, batch: Batch, batched: int) -> None:
-        self._batch, self._batched = batch, batched
+    def __init__(self, batch: Batch) -> None:
+        self._batch = batch
         self.manifests: dict[str, Manifest] = {}
         #: The files of each stream for which the store lists all of them.
         self.files: dict[str, tuple[FileDigest, ...]] = {}
@@ -79,37 +86,45 @@ class StoredBackups(PreviousBackups):
         manifest = self.manifests.get(os.path.basename(path))
         return bool(manifest and manifest.chain)
 
+    def restore_cost(self, file: FileDigest) -> int:
+        where = self._batch.packed.get(file.sha256)
+        return (where.stored or file.size) + where.pack_count * FIRST_READ if where else file.size
+
+    def can_extend(self, manifest: Manifest) -> bool:
+        return len(tails_of(manifest)) < len(TAILS) or self._batch.can_grow(manifest.files[-1])
+
     def is_scattered(self, manifest: Manifest) -> bool:
-        packs = sum(where.numbers.count for one in manifest.files if (where := self._batch.packed.get(one.sha256)))
+        packs = sum(where.pack_count for one in manifest.files if (where := self._batch.packed.get(one.sha256)))
         # The streams of an account must not all be due in one interval.
         return packs > _MOST_PACKS - zlib.crc32(manifest.stream.encode()) % (_MOST_PACKS // 2)
+
+    def _continues(self, tails: t.Sequence[FileDigest]) -> bool:
+        """Whether the next increment goes into the last file."""
+        if not (tails and self._batch.can_grow(tails[-1])):
+            return False
+        is_small = tails[-1].size < _LAST_SHARE * sum(one.size for one in tails)
+        return is_small or self._batch.is_own(tails[-1]) or len(tails) == len(TAILS)
 
     def extend(
         self, backup: Backup, increment: Increment, stage: str, describe: t.Callable[[tuple[FileDigest, ...]], Manifest]
     ) -> Manifest:
-        """A batched increment leaves no `stage`."""
+        """It leaves no `stage`, or an empty one if the writer has a pack to upload."""
         from ..._snapshot.increments.writer import BEGIN  # noqa: PLC0415  it loads slowly
 
-        if increment.size > self._batched:
-            return super().extend(backup, increment, stage, describe)
-        before = t.cast("Manifest", backup.manifest)
-        files = list(map(in_chain, before.files))
+        files = list(map(in_chain, t.cast("Manifest", backup.manifest).files))
+        tails = [one for one in files if one.name in TAILS]
         chunks = read_pieces(increment.path, DATA, MIB) if increment.path else iter([increment.content])
-        if before.chain and self._batch.can_grow(files[-1]):
+        if continues := self._continues(tails):
             rest = itertools.chain([next(chunks)[len(BEGIN) :]], chunks)
             files[-1] = self._batch.add(files[-1].name, rest, after=files[-1])
         else:
-            files.append(self._batch.add(TAILS[len(tails_of(before))], chunks))
+            files.append(self._batch.add(TAILS[len(tails)], chunks))
         manifest = describe(tuple(files))
+        if continues and not self._batch.is_own(tails[-1]):
+            manifest = dataclasses.replace(manifest, chain={**(manifest.chain or {}), "linked": True})
         self._batch.take(manifest, self._batch.add_inline(MANIFEST, manifest.dump()))
         if exists(stage):
             remove_path(stage)
+        if self._batch.is_full:
+            make_directory(stage)
         return manifest
-
-    def append(self, backup: Backup, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
-        """A large increment is a file of its own, and only that file is staged."""
-        from ..local.append import write_tail  # noqa: PLC0415  it loads slowly
-
-        manifest = t.cast("Manifest", backup.manifest)
-        tail = write_tail(os.path.join(stage, TAILS[len(tails_of(manifest))]), increment)
-        return (*map(in_chain, manifest.files), tail)

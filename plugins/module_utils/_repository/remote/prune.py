@@ -60,10 +60,11 @@ def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
 
     One that cannot be read is `truncated` or `partial`.
     """
+    catalog = layout.Catalog(store, account)
 
     def read(name: str) -> layout.StoredSet | None:
         try:
-            return layout.read_set(store, account, name)
+            return layout.read_set(store, account, name, catalog)
         except MissingObjectError:
             return None
         except StoreError as exc:
@@ -72,7 +73,7 @@ def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
             return layout.remains_of(store, account, name)
 
     with ThreadPoolExecutor(_READERS) as pool:
-        return {one.name: one for one in pool.map(read, layout.set_names(store, account)) if one is not None}
+        return {one.name: one for one in pool.map(read, catalog.names()) if one is not None}
 
 
 def _with_lost(sets: t.Mapping[str, layout.StoredSet], commits: Commits) -> dict[str, layout.StoredSet]:

@@ -118,20 +118,20 @@ def _rekey_set(
     packs: dict[str, int] = {}
     same_data = layout.same_recipients(new.recipients, source.about.recipients)
     for folder, numbers in new.packs.items():
-        listed = numbered(store, f"{account}/{folder}", new.recipients).items()
+        listed = numbered(store.list(f"{account}/{folder}"), new.recipients).items()
         there = Ranges.of(sorted(n for n, one in listed if n in numbers and (same_data or holdings.is_intact(one))))
         if lacking := numbers.without(there):
             packs.update(source.packs(Packed(folder, numbers=lacking)))
 
     def copy_pack(key: str, _counted: object) -> None:
         folder, _slash, name = key.rpartition("/")
-        content = source.opened(store.chunks(key, packs[key]), key)
+        content = source.pack_for(new.recipients, key, packs[key])
         put_numbered(store, folder, int(name.partition("-")[0]), content, new.recipients)
 
     if mark is None:
         holdings.expect(missing, new)
     else:
-        readers = {file.sha256: functools.partial(source.chunks, file) for file in missing}
+        readers = {file.sha256: functools.partial(source.object_for, new.recipients, file) for file in missing}
         new = store_data(holdings, new, readers, missing, parallel, None)
         side_by_side(copy_pack, packs, parallel)
         if new.point:

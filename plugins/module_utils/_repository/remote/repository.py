@@ -201,7 +201,9 @@ class StoreRepository(Repository):
         source = self.source(name)
         source.require_data_key()
         source.sizes, files = self.holdings.sizes, source.index().streams
-        return {one: [Content(file, functools.partial(source.chunks, file)) for file in files[one]] for one in streams}
+        found = {one: [Content(file, functools.partial(source.chunks, file)) for file in files[one]] for one in streams}
+        source.want(file for one in found for file in files[one])
+        return found
 
     def findings(self, name: str) -> Findings:  # noqa: ARG002 - sets share their results
         return self.results.findings()

@@ -6,6 +6,7 @@
 
 A result belongs to the digest of a manifest, so it counts in every set with that backup. Damage also names a file. It
 counts for every backup with that file, such as one with more increments, until the object is written again.
+Compaction leaves one backup in different packs. So damage to a pack belongs to the file in it, not to a manifest.
 """
 
 from __future__ import annotations
@@ -70,6 +71,11 @@ class Result(t.NamedTuple):
     written: str = ""
 
     @property
+    def is_in_pack(self) -> bool:
+        """Whether it is damage to the frames of one file in one pack."""
+        return self.manifest == self.file != self.anchor
+
+    @property
     def time(self) -> int:
         """When it was found."""
         return parse_ns(self.note["time"])
@@ -85,6 +91,7 @@ class Results:
         self.labels, self._holdings, self._only_damage = labels, holdings, only_damage
         self._last: dict[tuple[str, str], Result] = {}
         self._damage: dict[str, list[Result]] = {}
+        self._anchors: set[str] = set()
         self._of_set: dict[str, list[Result]] = {}
         self._unsaved: list[Result] = []
         names = sorted(name for name in labels.listed if is_result(name))
@@ -109,6 +116,7 @@ class Results:
         self._last[one.manifest, one.kind] = one
         self._of_set.setdefault(one.set, []).append(one)
         if one.file:
+            self._anchors.add(one.anchor)
             self._damage.setdefault(one.file, []).append(one)
 
     def _is_last(self, one: Result) -> bool:
@@ -126,9 +134,14 @@ class Results:
         if damaged:
             anchor = source.anchor(damaged)
             written = self._holdings.version(anchor, about)
-            one = one._replace(file=_file_id(source, files, damaged), anchor=anchor, written=written)
-        self._take(one)
-        self._unsaved.append(one)
+            one = one._replace(file=_file_id(anchor, files, damaged), anchor=anchor, written=written)
+            new = [one._replace(manifest=one.file) if source.anchors(damaged)[anchor] else one]
+        else:
+            cleared = (each for each in self._open_damage(source, files) if each.is_in_pack and each.kind == kind)
+            new = [one, *(one._replace(manifest=each.manifest) for each in cleared)]
+        for each in new:
+            self._take(each)
+        self._unsaved += new
 
     def findings(self) -> Findings:
         """See `Repository.findings`."""
@@ -155,18 +168,22 @@ class Results:
 
     def _is_open(self, one: Result, about: StoredSet) -> bool:
         """Whether damage can count in a set. A file in packs can grow, so it says nothing about earlier sets."""
-        if not self._is_last(one) or (one.file != one.anchor and about.name < one.set):
+        if not self._is_last(one) or (one.file not in (one.anchor, one.manifest) and about.name < one.set):
             return False
         return one.written == self._holdings.version(one.anchor, about)
+
+    def _open_damage(self, source: Source, files: Files) -> t.Iterator[Result]:
+        for file in files if self._damage else ():
+            anchors = self._anchors.intersection(source.anchors(file))
+            # Under the anchor itself, damage concerns all files in a pack.
+            for each in {*anchors, *(_file_id(anchor, files, file) for anchor in anchors)}:
+                yield from (one for one in self._damage.get(each, ()) if self._is_open(one, source.about))
 
     def notes(self, source: Source, files: Files) -> dict[str, Json]:
         """`Backup.notes` for the backup with these files."""
         own = (self._last.get((_manifest(files).sha256, kind)) for kind in NOTES)
-        found = [one for one in own if one and not one.file]
-        for file in files if self._damage else ():
-            damage = self._damage.get(_file_id(source, files, file), ())
-            found += (one for one in damage if self._is_open(one, source.about))
-        last = {one.kind: one for one in sorted(found, key=_precedence)}
+        found = [*(one for one in own if one and not one.file), *self._open_damage(source, files)]
+        last = {one.kind: one for one in sorted(found, key=lambda one: (one.is_in_pack, *_precedence(one)))}
         return {kind: one.note for kind, one in last.items() if one.file or not self._only_damage}
 
     def is_damaged(self, source: Source, files: Files) -> bool:
@@ -228,9 +245,8 @@ def _manifest(files: Files) -> FileDigest:
     return next((file for file in files if file.name == MANIFEST), files[0])
 
 
-def _file_id(source: Source, files: Files, file: FileDigest) -> str:
+def _file_id(anchor: str, files: Files, file: FileDigest) -> str:
     """Identifies a file in all sets. In a pack, its digest can change with each increment, or recur after a repair."""
-    anchor = source.anchor(file)
     if anchor == file.sha256:
         return anchor
     snapshot = next((one.sha256 for one in files if one.name in (DATA_V1, DATA_V2)), "")

@@ -12,7 +12,6 @@ import functools
 import typing as t
 
 from ..._base.progress import meter
-from ..._store.age import encrypted, recipients_of
 from ..._store.place import ignoring
 from ..._store.store import Store
 from ..._store.versions import Locks
@@ -21,6 +20,7 @@ from ..local.set_file import SetFile
 from ..local.sets import BackupSet
 from ..manifest import FileDigest
 from . import layout
+from .coding import sealed
 from .index import Index, index_bytes
 from .journal import set_key
 from .listing import StoredData
@@ -68,6 +68,8 @@ class CopyOptions:
             metadata_recipients=tuple(self.metadata_recipients),
             metadata=frozenset(one.sha256 for one in own if layout.is_document(one)),
             packed=len(own) < len(files),
+            framed=any(one.is_framed for one in index.packed.values()),
+            shared=frozenset(index.shared),
             size=sum(one.size for one in files.values()),
             merging=file.merging,
             timing=file.timing,
@@ -87,19 +89,17 @@ def send(
 
     They are encrypted like the set `about`. `shown`: the live progress counts each file.
     """
-    keys_of = functools.lru_cache(recipients_of)
 
     def send_one(one: Content, counted: Counted) -> None:
         file, read = one
         name = f"{account}/{file.sha256[:12]}"
-        key, keys = f"{account}/data/{about.name_of(file)}", keys_of(about.recipients_for(file))
+        key = f"{account}/data/{about.name_of(file)}"
         # The store cannot repeat a multipart upload by itself. That is needed if the credentials were renewed
         # meanwhile, or if its completion got no response and the user may not read the object back.
         with meter.stream(name, file.size) if shown else contextlib.nullcontext():
             for repeatable in (("store_denied", "store_object_missing"), ()):
                 with ignoring(*repeatable):
-                    chunks = counted(read(), name)
-                    store.put(key, encrypted(chunks, keys) if keys else chunks, file.size)
+                    store.put(key, sealed(counted(read(), name), about.recipients_for(file)), file.size)
                     return
 
     meter.plan([file.size for file, _read in files if shown])
@@ -154,7 +154,7 @@ def never_locked(locks: Locks, key: str) -> bool:
 def lock_packs(store: Store, account: str, about: layout.StoredSet, locks: Locks) -> None:
     """Lock the numbered packs of a set."""
     for folder, numbers in about.packs.items():
-        packs = numbered(store, f"{account}/{folder}", about.recipients)
+        packs = numbered(store.list(f"{account}/{folder}"), about.recipients)
         lock(store, [one.key for number, one in packs.items() if number in numbers], locks)
 
 

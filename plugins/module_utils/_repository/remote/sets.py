@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
-import hashlib
 import threading
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
@@ -23,14 +22,17 @@ from ..errors import PathError
 from ..local.directory import MANIFEST
 from ..local.set_file import SetFile, content_of, parse
 from ..local.sets import LATEST, BackupSet, in_ns, is_set_name
-from ..manifest import FileDigest, Manifest
+from ..manifest import FileDigest, Manifest, hasher_for
 from . import layout
 from .coding import damaged, decompressed, lacks
 from .commits import Commits, marker_prefix
+from .frames import HEADER, PackWriter, is_framed
 from .index import Index, parse_index, trimmed
 from .journal import Entry, Journal, members_checksum, set_key
-from .packs import NAME, Packed, Unpacked, numbered
+from .pack_reader import all_frames
+from .packs import NAME, Packed, Spool, numbered, positions
 from .parallel import REQUESTS, read_each
+from .unpacked import Unpacked
 
 # The beginning of a set's object has the keys of its recipients in it. Some kinds have 2 KiB.
 _BEGINNING = 16 << 10
@@ -38,12 +40,12 @@ _BEGINNING = 16 << 10
 
 def choose(store: Store, account: str, wanted: str) -> layout.StoredSet:
     """The set of this name, or the newest one. Raises PathError that names the sets there are."""
-    names = layout.set_names(store, account)
+    names = (catalog := layout.Catalog(store, account)).names()
     name = names[-1] if names and wanted == LATEST else wanted
     # Most points of a journal are not listed.
     with contextlib.suppress(MissingObjectError):
         if is_set_name(name):
-            return layout.read_set(store, account, name)
+            return layout.read_set(store, account, name, catalog)
     there = ", ".join(names[-10:]) or "none"
     raise PathError(
         f"Backup set {wanted!r} of account {account} does not exist in {store.place}. Available sets: {there}.",
@@ -64,7 +66,7 @@ class ListedPacks:
         with self._lock:
             packs, there, written = self._folders.get((folder, recipients), ({}, Ranges(), -1))
             if numbers.last > written:
-                packs = numbered(store, folder, recipients)
+                packs = numbered(store.list(folder), recipients)
                 there = Ranges.of(sorted(packs))
                 self._folders[folder, recipients] = packs, there, max([numbers.last, *packs])
         if missing := numbers.without(there):
@@ -73,6 +75,11 @@ class ListedPacks:
             if (name := NAME.fullmatch(key.removeprefix(f"{folder}/"))) and int(name[1]) in numbers:
                 raise damaged(f"{store.place}: {key}")
         return packs
+
+    def sizes(self, store: Store, folder: str, recipients: tuple[str, ...], numbers: Ranges) -> dict[str, int]:
+        """The keys and sizes of these packs, after `require`."""
+        listed = self.require(store, folder, recipients, numbers)
+        return {one.key: one.size for one in map(listed.__getitem__, numbers.each())}
 
 
 @dataclasses.dataclass
@@ -181,10 +188,13 @@ class Source:
         vars(part)["_index"] = trimmed(dataclasses.replace(self._index, set_file=text, streams=files))
         return part
 
-    def opened(self, chunks: t.Iterable[bytes], key: str) -> t.Iterator[bytes]:
+    def opened(self, chunks: bytes | t.Iterable[bytes], key: str) -> t.Iterator[bytes]:
         """The chunks of an object, decrypted if the set is encrypted."""
         try:
-            yield from decrypted(chunks, self.identities) if self.about.recipients else chunks
+            if self.about.recipients:
+                yield from decrypted(chunks, self.identities)
+            else:
+                yield from [chunks] if isinstance(chunks, bytes) else chunks
         except StoreError as exc:
             # A damaged age header looks like one for other recipients.
             fits = exc.error == "wrong_key" and can_open(self.about.all_recipients, self.identities)
@@ -212,7 +222,7 @@ class Source:
         else:
             name = f"{file.name} in backup set {self.about.name}"
             chunks = iter([where]) if isinstance(where, bytes) else self._unpacked(where, file.size)
-        digest, size = hashlib.sha256(), 0
+        digest, size = hasher_for(file.name), 0
         for chunk in chunks:
             if hashed:
                 digest.update(chunk)
@@ -235,25 +245,64 @@ class Source:
         where = self._location(file)
         if where is None and self._size(self._key(file)) < file.size:
             raise damaged(f"{self.store.place}: {self._key(file)}")
-        if isinstance(where, Packed) and where.numbers:
-            self.packs_listed.require(
-                self.store, f"{self.account}/{where.source}", self.about.recipients, where.numbers
-            )
-        elif isinstance(where, Packed):
-            ((key, size),) = self.packs(where).items()
-            if size < self._object_sizes.get(where.source, 0) or key in Unpacked.of(self.store).damaged:
+        if isinstance(where, Packed):
+            self._require_packs(where)
+
+    def _require_packs(self, where: Packed) -> None:
+        read, folder = Unpacked.of(self.store), f"{self.account}/{where.source}"
+        if where.numbers:
+            self.packs_listed.require(self.store, folder, self.about.recipients, where.numbers)
+        for digest in self._index.shared_packs(where):
+            key = layout.data_key(self.account, digest, self.about.recipients)
+            if self._size(key) < self._object_sizes.get(digest, 0) or key in read.damaged:
                 raise damaged(f"{self.store.place}: {key}")
+        for key in self.packs(where) if read.reader.damage else ():
+            if (key, where.member) in read.reader.damage:
+                raise damaged(f"{self.store.place}: {key}")
+
+    def want(self, files: t.Iterable[FileDigest]) -> None:
+        """Announce the files that the run will read, so that it downloads no others from their packs."""
+        located = map(self._location, files)
+        Unpacked.of(self.store).reader.want(one.member for one in located if isinstance(one, Packed))
 
     @functools.cached_property
     def _object_sizes(self) -> dict[str, int]:
         return {one.sha256: one.size for one in self.about.objects}
 
-    def anchor(self, file: FileDigest) -> str:
-        """What stands for a data file in `StoredSet.files`: its own digest, or that of its packs."""
+    def copy_of(self, file: FileDigest) -> t.Hashable:
+        """Equal in the sets that read a file from the same objects."""
         where = self._location(file)
         if not isinstance(where, Packed):
             return file.sha256
-        return layout.folder_digest(where.source) if where.numbers else where.source
+        return file.sha256, where.source, where.numbers, hash(tuple(self._index.shared_packs(where)))
+
+    def anchors(self, file: FileDigest) -> dict[str, Packed | None]:
+        """The digests under which damage to a file can be recorded: one for each of its packs, and one for itself.
+
+        Compaction moves only intact frames, so damage to a pack says nothing about sets that no longer use it.
+        """
+        where = self._location(file)
+        if not isinstance(where, Packed):
+            return {file.sha256: None}
+        if not where.is_framed:
+            return {layout.folder_digest(where.source) if where.numbers else where.source: None}
+        found: dict[str, Packed | None] = {}
+        for at in positions(where.shared):
+            found[self._index.shared[at]] = where._replace(numbers=Ranges(), shared=1 << at)
+        for number in where.numbers.each():
+            found[layout.pack_digest(where.source, number)] = where._replace(numbers=Ranges.of([number]), shared=0)
+        return {**found, layout.folder_digest(where.member): None}
+
+    def anchor(self, file: FileDigest) -> str:
+        """The one of its `anchors` that explains the damage which this run has found in a file."""
+
+        def is_intact(pack: Packed) -> bool:
+            with ignoring(*LOST):
+                self._require_packs(pack)
+                return True
+            return False
+
+        return next(digest for digest, pack in self.anchors(file).items() if not (pack and is_intact(pack)))
 
     def _location(self, file: FileDigest) -> bytes | Packed | None:
         """Its content if the index has it, or its packs. Objects, such as the index itself, have no names."""
@@ -263,16 +312,40 @@ class Source:
 
     def packs(self, where: Packed) -> dict[str, int]:
         """The keys and sizes of packs. Raises StoreError if one is missing."""
-        if not where.numbers:
-            key = layout.data_key(self.account, where.source, self.about.recipients)
-            return {key: self._size(key)}
-        listed = self.packs_listed.require(
-            self.store, f"{self.account}/{where.source}", self.about.recipients, where.numbers
-        )
-        return {one.key: one.size for one in map(listed.__getitem__, where.numbers.each())}
+        recipients, folder = self.about.recipients, f"{self.account}/{where.source}"
+        found = self.packs_listed.sizes(self.store, folder, recipients, where.numbers) if where.numbers else {}
+        keys = (layout.data_key(self.account, one, recipients) for one in self._index.shared_packs(where))
+        return {**{key: self._size(key) for key in keys}, **found}
+
+    def object_for(self, recipients: t.Sequence[str], file: FileDigest) -> t.Iterator[bytes]:
+        """The content of one of its objects, to be `sealed` for other recipients."""
+        if file.sha256 not in self.about.shared:
+            return self.chunks(file)
+        return self._resealed(recipients, self._key(file), self._size(self._key(file)))
+
+    def pack_for(self, recipients: t.Sequence[str], key: str, size: int) -> t.Iterator[bytes]:
+        """The same for a numbered pack. A journal can have both formats."""
+        if is_framed(b"".join(self.store.part(key, range(min(size, HEADER.size))))):
+            return self._resealed(recipients, key, size)
+        return self._object(key, size)
+
+    def _resealed(self, recipients: t.Sequence[str], key: str, size: int) -> t.Iterator[bytes]:
+        self.require_data_key()
+        new = PackWriter(Spool(self.store), recipients)
+        for member, frames in all_frames(self.store, key, size):
+            new.copy(
+                member, (one._replace(content=new.seal(b"".join(self.opened(one.content, key)))) for one in frames)
+            )
+        return new.chunks()
+
+    def _from_frames(self, member: str, packs: t.Mapping[str, int]) -> t.Iterator[bytes]:
+        for key, frame in Unpacked.of(self.store).reader.frames(member, packs):
+            yield from decompressed(self.opened(frame.content, key), f"{self.store.place}: {key}", frame.size)
 
     def _unpacked(self, where: Packed, size: int) -> t.Iterator[bytes]:
         sizes = self.packs(where)
+        if where.is_framed:
+            return self._from_frames(where.member, sizes)
         if not where.member:
             key = next(iter(sizes))
             return decompressed(self._object(key, sizes[key]), f"{self.store.place}: {key}")

@@ -9,12 +9,10 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
-import hashlib
 import os
 import typing as t
 
 from ..._base.directories import remove_path
-from ..._base.lookup import names_in
 from ..._base.notes import Note
 from ..._nats.model import StreamInfo
 from ..._store.age import recipients_of
@@ -23,7 +21,6 @@ from ..._store.versions import Locks
 from ..checks.recovery import FindOverlap
 from ..content import Content, Reader, in_memory, stream_contents
 from ..errors import BackupError, InvalidBackupError
-from ..local.directory import TAILS
 from ..local.set_file import SetFile, content_of
 from ..local.sets import BackupSet, parse_moment
 from ..local.stream_directory import directory_of
@@ -32,7 +29,6 @@ from ..prune import needed_by_streams
 from ..writer import Claim, Inherited, SetWriter, Stop
 from . import layout
 from .batch import Batch
-from .coding import compressed
 from .commits import Commits, mark_committed
 from .evidence import VERIFIED, Labels, keep_sets
 from .index import Files, Index, index_bytes, packed_bytes
@@ -42,7 +38,7 @@ from .listing import StoredData
 from .marks import Mark, using, writing
 from .outline import Outlines
 from .ownership import moment_after, readable_set, require_other_account, require_unused
-from .packs import Packed, Spool
+from .packs import Packed
 from .points import Points
 from .previous import StoredBackups
 from .records import rekey_records
@@ -55,13 +51,10 @@ class StoreWriter(SetWriter):
     """Writers take turns, so every set is compared with the one before it."""
 
     uploads = True
-    #: A larger increment gets an object of its own, so that a restore of other streams does not download it.
-    _BATCHED = 256 << 10
 
     def __init__(self, outlines: Outlines, copies: CopyOptions, heir: Heir) -> None:
         self._outlines, self._copies, self._heir = outlines, copies, heir
         self._store, self._account = outlines.store, outlines.account
-        self._batch = Batch(self._store)
         #: A set that is encrypted like the new one.
         self._keys = copies.describe("", SetFile("", "", False, {}), Index("", {}))
         self._marks: list[Mark] = []
@@ -69,7 +62,8 @@ class StoreWriter(SetWriter):
         self._forget()
 
     def _forget(self) -> None:
-        self.previous: StoredBackups = StoredBackups(self._batch, self._BATCHED)
+        self._batch = Batch(self._store, self._account, self._keys.recipients, lambda pack: self._send([pack]))
+        self.previous: StoredBackups = StoredBackups(self._batch)
         self._sets: dict[str, BackupSet] = {}
         self._notes: list[Note] = []
         #: The newest set that could be opened.
@@ -82,8 +76,6 @@ class StoreWriter(SetWriter):
         self._is_whole = False
         #: The end of its journal, if that can go on.
         self._points: Points | None = None
-        #: The objects that a location can name by their digests.
-        self._objects: dict[str, FileDigest] = {}
 
     @contextlib.contextmanager
     def turn(self, stop: Stop) -> t.Iterator[None]:
@@ -106,12 +98,27 @@ class StoreWriter(SetWriter):
             number = 0 if copies.check else layout.stop_journal(store, account)
             self._read_sets()
             self._batch.reset(self._index)
+            if not copies.check:
+                self._gather()
             last = self._last
             if last and last.point and last.is_growing and self._is_reusable(last):
                 self._points = Points(last.point.journal, number, last, self._index.streams)
             if not copies.check:
                 self._lock_previous(number)
             yield
+
+    @property
+    def _can_compact(self) -> bool:
+        """Frames move as they are, so they must have the recipients of the new set."""
+        return bool(self._last and layout.same_recipients(self._last.recipients, self._copies.recipients))
+
+    def _gather(self) -> bool:
+        """Download what compaction will move. Returns false after damage, which gives its streams a full backup."""
+        damaged = self._batch.gather(self.previous.files) if self._can_compact else []
+        for stream in damaged:
+            del self.previous.files[stream]
+            self._is_whole = False
+        return not damaged
 
     def _lock(self, keys: t.Iterable[str]) -> None:
         if self._copies.locks:
@@ -203,7 +210,8 @@ class StoreWriter(SetWriter):
             return None
         self._source, self._last, self._index = source, about, source.index()
         self._is_whole = self._holdings.is_whole(about)
-        self._objects = {one.sha256: one for one in about.objects}
+        self._batch.objects = {one.sha256: one for one in about.objects}
+        lost = sum(1 << at for at, digest in enumerate(self._index.shared) if not self._has_pack(about, digest))
         results = recorded_damage(self._holdings)
         for stream, files in self._index.streams.items():
             if notes := results.notes(source, files):
@@ -215,7 +223,7 @@ class StoreWriter(SetWriter):
                     self.previous.manifests[stream] = manifest
                     if not self._can_encrypt(source, files):
                         self.previous.for_old_keys.add(stream)
-                    elif all(self._has(about, file) for file in files):
+                    elif all(self._has(about, file, lost) for file in files):
                         self.previous.files[stream] = files
         return found
 
@@ -225,12 +233,19 @@ class StoreWriter(SetWriter):
             return True
         return source.opens_data and not any(self._index.packed.get(one.sha256, Packed("")).numbers for one in files)
 
-    def _has(self, about: layout.StoredSet, file: FileDigest) -> bool:
+    def _has_pack(self, about: layout.StoredSet, digest: str) -> bool:
+        return digest in self._batch.objects and self._holdings.has(self._batch.objects[digest], about)
+
+    def _has(self, about: layout.StoredSet, file: FileDigest, lost: int) -> bool:
+        """`lost`: the missing shared packs, as in `Packed.shared`."""
         where = self._index.packed.get(file.sha256)
-        if where and where.numbers:
+        if where is None:
+            return file.sha256 in self._index.inline or self._holdings.has(file, about)
+        if where.shared & lost:
+            return False
+        if where.numbers:
             return self._holdings.has_packs(about, where.source, where.numbers)
-        stored = self._objects.get(where.source) if where else file
-        return file.sha256 in self._index.inline or bool(stored and self._holdings.has(stored, about))
+        return where.is_framed or self._has_pack(about, where.source)
 
     def prepare(self) -> list[Note]:
         return self._notes
@@ -279,41 +294,29 @@ class StoreWriter(SetWriter):
         )
 
     def add(self, staged: str) -> None:
-        manifest = t.cast("Manifest", load_manifest(staged))
-        contents = stream_contents(staged, only=names_in(staged))
-        own = [one for one in contents if not self._packs(one, manifest)]
+        if manifest := load_manifest(staged):  # an incremental backup is in the batch already
+            self._add_full(staged, manifest)
+        remove_path(staged)
+        self._batch.flush()
+
+    def _add_full(self, staged: str, manifest: Manifest) -> None:
+        contents = stream_contents(staged)
+        own = [one for one in contents if not self._packs(one)]
         # A new snapshot can have the digest of the damaged one, and no listing shows damage on the disks of a store.
         repairs = self._last and self.previous.damage(directory_of(self._sets[self._last.name].path, manifest.stream))
         self._send([one for one in own if repairs or not self._holdings.has(one.digest, self._keys)])
         for one in own:
             self._batch.discard(one.digest)
         self._batch.take(manifest, contents[-1].digest)
-        remove_path(staged)
 
-    def _packs(self, file: Content, manifest: Manifest) -> bool:
-        """Take a file unless it is stored as it is. A full backup is, so that other tools can restore it."""
-        if file.digest.name in TAILS:
-            self._batch.packed[file.digest.sha256] = Packed(self._send_pack(compressed(file.chunks(), fast=True)))
-        elif manifest.chain and layout.is_document(file.digest):
-            self._batch.add_inline(file.digest.name, b"".join(file.chunks()))
-        else:
-            return False
-        return True
+    def _packs(self, file: Content) -> bool:  # noqa: ARG002
+        """Take a file of a full backup, unless it is stored as it is, so that other tools can restore it."""
+        return False
 
     def _send(self, files: t.Sequence[Content]) -> None:
         if files:
             send(self._store, self._account, files, self._keys, len(files), shown=False)
             self._holdings.expect((file for file, _read in files), self._keys)
-
-    def _send_pack(self, chunks: t.Iterable[bytes]) -> str:
-        """Store a pack under its digest, and return that."""
-        spool, hasher = Spool(self._store), hashlib.sha256()
-        span = spool.write(chunks)
-        for chunk in spool.read(span):
-            hasher.update(chunk)
-        pack = self._objects[hasher.hexdigest()] = FileDigest("", len(span), hasher.hexdigest())
-        self._send([Content(pack, lambda: spool.read(span))])
-        return pack.sha256
 
     def keep(self, path: str, stage: str, *, checked: bool) -> str:  # noqa: ARG002 - the index names the same objects
         stream = os.path.basename(path)
@@ -331,8 +334,10 @@ class StoreWriter(SetWriter):
     def _write(self, name: str, file: SetFile, *, new: bool) -> None:
         """Write a set: its pack and index, the notes about older sets that it needs, and last its own object."""
         store, account, locks, streams = self._store, self._account, self._copies.locks, self._streams(file)
-        if self._batch.select(streams):
-            self._batch.stored_in(self._send_pack(self._batch.pack()))
+        self._batch.select(streams)
+        if self._can_compact:
+            self._batch.compact()
+        self._batch.write_shared(with_additions=True)
         index = self._batch.index(streams)
         about = self._described(name, file, index)
         if self._points and not new:
@@ -374,7 +379,7 @@ class StoreWriter(SetWriter):
     def _described(self, name: str, file: SetFile, index: Index) -> layout.StoredSet:
         """What the store shows of the new set, so far without its index."""
         about = self._copies.describe(name, file, index)
-        packs = dict.fromkeys(self._objects[one.source] for one in index.packed.values() if not one.numbers)
+        packs = (self._batch.objects[one] for one in index.all_shared_packs())
         return dataclasses.replace(
             about,
             checked=file.checked,
@@ -390,7 +395,9 @@ class StoreWriter(SetWriter):
         store, account, source = self._store, self._account, self._source
         missing = [one for one in about.objects if not self._holdings.has(one, about)]
         # For other recipients, stored data is encrypted again.
-        readers: dict[str, Reader] = {one.sha256: functools.partial(source.chunks, one) for one in missing if source}
+        readers: dict[str, Reader] = {
+            one.sha256: functools.partial(source.object_for, about.recipients, one) for one in missing if source
+        }
         if index:
             readers[index.digest.sha256] = index.chunks
         about = store_data(self._holdings, about, readers, missing, self._copies.parallel, locks)
@@ -415,7 +422,7 @@ class StoreWriter(SetWriter):
         previous.notes = {name: notes for name, notes in previous.notes.items() if name not in new}
         previous.files, previous.for_old_keys = dict(index.streams), set()
         self._last, self._index, self._is_whole, self._closed = about, index, True, None
-        self._batch.committed(index)
+        self._batch.reset(index)
 
     def _needed(self, about: SetFile) -> set[str]:
         """The older sets that have messages which the new one lacks, or may lack."""

@@ -10,7 +10,7 @@ import itertools
 from collections.abc import Iterable
 from typing import BinaryIO
 
-from ..codec.s2 import STORED_BLOCK, encode_frames, encode_stored, salt
+from ..codec.s2 import STORED_BLOCK, encode_frames, encode_stored, salt, stored_frames
 from ..v2.encode import encode_messages
 from ..v2.reader import MAGIC, Message
 from .reader import Moment
@@ -24,7 +24,8 @@ _BATCH = 1024
 class TailWriter:
     """Writes one increment into an empty file. Call messages as often as needed, then finish."""
 
-    def __init__(self, file: BinaryIO) -> None:
+    def __init__(self, file: BinaryIO, compress: bool = True) -> None:
+        self._encode = encode_frames if compress else stored_frames
         self._file = file
         self._file.write(BEGIN)
         self._pieces: list[bytes] = []
@@ -54,5 +55,5 @@ class TailWriter:
         return position
 
     def _flush(self) -> None:
-        self._file.writelines(encode_frames(b"".join(self._pieces)))
+        self._file.writelines(self._encode(b"".join(self._pieces)))
         self._pieces, self._size = [], 0
