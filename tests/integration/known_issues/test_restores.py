@@ -14,6 +14,7 @@ from chaos.driver import Point, drive
 from integration import rounds
 from integration.restore import test_sourcing_streams as sourcing
 from integration.restore import test_whole_streams as queues
+from integration.restore.test_small_messages import restored_with_a_damaged_record
 from servers import oracle, wait_for
 from servers.fixtures import MakeCluster, MakeServer
 from servers.sites import Sites
@@ -82,3 +83,14 @@ def test_a_rollback_that_cannot_be_recorded(make_server: MakeServer, tmp_path: P
     finished = scene.work("Q", "worker")
     rounds.restore_stream(server, tmp_path / "Q", **options)
     assert (finished, scene.work("Q", "worker")) == ([2], [1])
+
+
+@pytest.mark.slow
+@pytest.mark.xfail(
+    strict=True,
+    raises=AssertionError,
+    reason="A selective restore gives a damaged V1 message a valid checksum, without a warning.",
+)
+def test_a_damaged_message_is_named(make_server, tmp_path):
+    result, before, after = restored_with_a_damaged_record(make_server, tmp_path)
+    assert set(after) <= set(before) or result["warning_details"]

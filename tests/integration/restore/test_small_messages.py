@@ -108,7 +108,8 @@ def test_incremental_and_consolidated_backups_are_compressed(server, nats_cli, t
     assert oracle.dump(server, "EVENTS") == before
 
 
-def test_a_damaged_v1_record_does_not_take_its_neighbours_along(make_server, tmp_path):
+def restored_with_a_damaged_record(make_server, tmp_path):
+    """The result, and the messages before and after. The third one is damaged in the backup."""
     server = make_server(version="2.10.29")
     make_stream(server, "S", messages=9)
     before, path = oracle.dump(server, "S"), backed_up(server, "S", tmp_path / "backup")
@@ -116,5 +117,10 @@ def test_a_damaged_v1_record_does_not_take_its_neighbours_along(make_server, tmp
     data_of(path).write_bytes(s2.encode_stored(content.replace(b"S 2 ..", b"S 2 .!")))
     (path / "manifest.json").unlink()
     oracle.ask(server, "STREAM.DELETE.S")
-    works("jetstream_stream_restore", {**server.connection(), "path": str(path), "until": 8})
-    assert [one for one in oracle.dump(server, "S") if one.seq != 3] == [*before[:2], *before[3:8]]
+    result = works("jetstream_stream_restore", {**server.connection(), "path": str(path), "until": 8})
+    return result, before, oracle.dump(server, "S")
+
+
+def test_a_damaged_v1_record_does_not_take_its_neighbours_along(make_server, tmp_path):
+    _result, before, after = restored_with_a_damaged_record(make_server, tmp_path)
+    assert [one for one in after if one.seq != 3] == [*before[:2], *before[3:8]]
