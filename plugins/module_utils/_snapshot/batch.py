@@ -200,9 +200,9 @@ class Batch:
         if not firsts or (firsts[0], lasts[0]) == (self.first, self.last):
             return self if bool(firsts) == inside else self.spans(())
         if self.engine.kernels:
-            flags = self.engine.buffer(len(self))
+            flags = array("B", bytes(len(self)))
             self.engine.run("mark", self.rows, len(self), firsts, lasts, len(firsts), inside, flags)
-            return self.where(flags)
+            return self.where(flags.tobytes())
         begins = map(bisect.bisect_left, itertools.repeat(self.sequences), firsts)
         ends = map(bisect.bisect_right, itertools.repeat(self.sequences), lasts)
         return self.spans(zip(begins, ends) if inside else zip((0, *ends), (*begins, len(self))))

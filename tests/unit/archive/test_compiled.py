@@ -137,6 +137,8 @@ def test_without_numba(attempts):
 
 def test_small_files_are_not_worth_it(attempts):
     assert (engine.choose(1 << 20), attempts) == (engine.PYTHON, [])
+    with engine.without_compiling():
+        engine.choose(1 << 40)
     for expected in ([False], [False], [False, True]):
         engine.choose(30 << 20)
         assert attempts == expected

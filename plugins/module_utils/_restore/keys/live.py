@@ -10,7 +10,7 @@ import typing as t
 
 from ..._backup.tail.readers import as_message, read_pushed
 from ..._nats.api import JetStream
-from ..._nats.errors import PermissionDeniedError, TooLargeError
+from ..._nats.errors import PermissionDeniedError, RequestTimeoutError, TooLargeError
 from ..._nats.model import StreamInfo
 from ..._snapshot.v2.reader import Message
 
@@ -45,7 +45,7 @@ async def read_matching(
 
     try:
         return bool(filters) and await js.connection.repeated(read)
-    except (PermissionDeniedError, TooLargeError):
+    except (PermissionDeniedError, RequestTimeoutError, TooLargeError):
         return False
 
 

@@ -26,6 +26,7 @@ from ..._nats.model import StreamInfo
 from ..._nats.unfinished import temporary_changes
 from ..._repository.checks.backup import Backup
 from ..._repository.results import RestoreResult
+from ..._snapshot.check.engine import without_compiling
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.rewrite.stream_meta import StreamMeta
 from ..delivery import Delivery, notes_on_doubts
@@ -117,7 +118,8 @@ class MergeExecution(_Merging):
     async def _before_deletion(self, fenced: StreamInfo) -> Choice | None:
         """Also ends the merged snapshot."""
         rollback = await super()._before_deletion(fenced)
-        await self._complete()
+        with without_compiling():
+            await self._complete()
         sending = self._restore_job()
         self.plan = dataclasses.replace(self.plan, backup=sending.backup)
         # The merged stream has the messages and consumers that came since the plan.

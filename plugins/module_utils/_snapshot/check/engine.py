@@ -9,9 +9,10 @@ If a kernel finds a problem, the plain code repeats that work. So both give the 
 
 from __future__ import annotations
 
+import contextlib
 import threading
 from array import array
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from ..._base.accelerators import missed
@@ -60,6 +61,7 @@ _locks = {False: threading.Lock(), True: threading.Lock()}
 _attempts: dict[bool, Engine | None] = {}
 # The sizes of the passes that found no cached kernels.
 _uncompiled: list[int] = []
+_urgent: list[bool] = []
 
 
 def accelerated(*, may_compile: bool = True) -> Engine | None:
@@ -76,7 +78,7 @@ def accelerated(*, may_compile: bool = True) -> Engine | None:
 def choose(size: int) -> Engine:
     """Return the engine for a pass over so many bytes of messages. Many passes together can justify compiling."""
     found = cached(size)
-    if found.kernels or size < WORTH_LOADING:
+    if found.kernels or size < WORTH_LOADING or _urgent:
         return found
     _uncompiled.append(size)
     if sum(_uncompiled) < WORTH_COMPILING:
@@ -89,6 +91,16 @@ def choose(size: int) -> Engine:
 def cached(size: int) -> Engine:
     """The same, but it never compiles."""
     return (accelerated(may_compile=False) if size >= WORTH_LOADING else None) or PYTHON
+
+
+@contextlib.contextmanager
+def without_compiling() -> Iterator[None]:
+    """For work during which publishers wait."""
+    _urgent.append(True)
+    try:
+        yield
+    finally:
+        _urgent.pop()
 
 
 def sparse_decoder() -> Decode:

@@ -33,9 +33,9 @@ def _plain(batch: Batch, key: tuple[int, ...]) -> list[bytes]:
 
 
 def _compiled(batch: Batch, key: tuple[int, ...], *, sign: bool) -> bytes:
-    room, wrong = array("Q", bytes(8 * (batch.extent // 8 + 5))), batch.engine.buffer(len(batch))
+    room, wrong = array("Q", bytes(8 * (batch.extent // 8 + 5))), array("B", bytes(len(batch)))
     batch.engine.run("hashes", batch.data, batch.rows, len(batch), array("Q", key), room, room, sign, wrong)
-    return wrong
+    return wrong.tobytes()
 
 
 def damaged(batch: Batch, key: tuple[int, ...]) -> list[int]:
