@@ -9,6 +9,7 @@ import gzip
 import json
 import os
 import random
+import re
 import shutil
 import subprocess
 
@@ -73,11 +74,18 @@ class Job:
 
     def opened(self, key):
         found = []
-        for content in self.objects().values():
-            with contextlib.suppress(pyrage.DecryptError, ValueError):
-                plain = pyrage.decrypt(content[content.index(b"age-encryption") :], [self.keys[key]])
+        for part in (part for content in self.objects().values() for part in age_files(content)):
+            with contextlib.suppress(pyrage.DecryptError):
+                plain = pyrage.decrypt(part, [self.keys[key]])
                 found.append(gzip.decompress(plain) if plain.startswith(b"\x1f\x8b") else plain)
         return b"".join(found)
+
+
+def age_files(content):
+    """The encrypted parts of an object. In a pack, the length of each is 12 bytes before it."""
+    for at in (found.start() for found in re.finditer(b"age-encryption", content)):
+        length = int.from_bytes(content[at - 12 : at - 8], "big") if content.startswith(b"NJP3") else len(content)
+        yield content[at : at + length]
 
 
 def increments(result):
