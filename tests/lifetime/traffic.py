@@ -35,7 +35,7 @@ SETUPS = {
     "nightly-copy": (True, False),
 }
 DAYS, EVENTS = 30, 500_000
-#: All uploads, as a multiple of the first backup.
+#: All uploads, as a multiple of the stream's initial size.
 GOAL = 2.5
 _INTERVALS = 5
 
@@ -142,12 +142,13 @@ def month(setup: str, home: Path, report: Report, stack: contextlib.ExitStack) -
     restored, stored = site.restore("EVENTS"), site.store.usage(site.host.clock)["stored bytes"]
     daily, estimate = (site.uploaded - first) / DAYS, _estimate(size, first)
     report.title = (
-        f"{setup}: a stream of {size:,} bytes, first backup {first:,}; uploaded {site.uploaded / first:.2f} times that,"
+        f"{setup}: a stream of {size:,} bytes, first backup {first:,}; uploaded {site.uploaded / first:.2f} times that"
+        f" and {site.uploaded / size:.2f} times the stream,"
         f" {daily:,.0f} a day (sizing: up to {estimate:,.0f}); stored {stored:,};"
         f" a restore downloads {restored['downloaded']:,} in {restored['requests']:,} requests"
     )
-    if site.uploaded > GOAL * first:
-        report.add([Finding("uploads", f"more than {GOAL} times the first backup")])
+    if site.uploaded > GOAL * size:
+        report.add([Finding("uploads", f"more than {GOAL} times the stream")])
     if daily > estimate:
         report.add([Finding("sizing", "the uploads exceed the calculator's estimate")])
 

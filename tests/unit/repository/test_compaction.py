@@ -246,6 +246,14 @@ def test_a_month_of_intervals_leaves_few_packs(size):
     assert len(packs) < 2 * compaction.FAN_IN + total / (4 * MIB)
 
 
+def test_a_month_of_small_hourly_runs_merges_their_shared_packs_once():
+    packs, uploaded = {}, 0
+    for run in range(720):
+        packs[run] = merged = 15_000 + sum(map(packs.pop, compaction.to_merge(packs)))
+        uploaded += merged
+    assert (uploaded < 2 * sum(packs.values()), len(packs) < 64) == (True, True)
+
+
 def test_nightly_copies_of_a_directory_upload_little_twice():
     files, copied, base, size = [], set(), 10**9, 10**7 // 1000
     for interval in range(1, 30_001):

@@ -5,7 +5,7 @@
 """Decides when packs are compacted. Pure functions.
 
 A continuous backup writes a numbered pack in each interval. These are merged into a shared pack, and shared packs of
-similar size into a larger one. So a chain has few packs, and each byte is uploaded about two or three times.
+similar size into a larger one. So a chain has few packs, and each byte is uploaded about three times.
 
 Compaction only adds an object, which the next backup set uses instead of the old ones. A prune deletes those with the
 last set that needs them. So it needs no right to delete, and an interrupted one changes nothing.
@@ -22,6 +22,8 @@ MOST_NUMBERED, _MOST_ROWS = 128, 32_000
 #: So many shared packs of one size tier are merged.
 FAN_IN = 16
 _TIER_BITS = 4
+# From this size on, four times as many: listing such a pack for weeks costs less than uploading it again.
+_MEDIUM = 128 << 10
 _UNUSED = 64 << 10
 
 
@@ -42,7 +44,7 @@ def to_merge(sizes: t.Mapping[int, int]) -> list[int]:
         if size < max(4 * MIB, target // 16):
             tier = tiers.setdefault(size.bit_length() // _TIER_BITS, [])
             tier.append(pack)
-            if len(tier) >= FAN_IN or sum(sizes[one] for one in tier) >= target:
+            if len(tier) >= FAN_IN * (4 if size >= _MEDIUM else 1) or sum(sizes[one] for one in tier) >= target:
                 return tier
     return []
 
