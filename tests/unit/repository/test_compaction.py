@@ -194,6 +194,8 @@ def test_the_listings_of_a_prune_do_not_grow_with_the_journals(history):
         return sum(kind == "list" for kind, _key, _size in store.log)
 
     assert listings(2) == listings(8)
+    choose(store := Memory(history.objects), "APP", "latest")
+    assert len(store.log) <= 4
 
 
 @pytest.mark.parametrize("step", [1, 7, 48, 1000])

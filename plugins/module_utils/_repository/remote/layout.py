@@ -458,9 +458,17 @@ class Catalog:
         firsts = sorted((one for one in self._firsts if one <= name), reverse=True)
         return self.journal(name) if name in self.objects else next(filter(None, map(self.journal, firsts)), None)
 
+    def _last_journal(self) -> Journal | None:
+        return next(filter(None, map(self.journal, sorted(self._firsts, reverse=True))), None)
+
+    def newest(self) -> str:
+        """The last of `names`, without reading the earlier journals; empty if there is none."""
+        journal = self._last_journal()
+        return max([*self.objects, *(journal.listed() if journal else ())], default="")
+
     def newest_journal(self) -> Journal | None:
         """The journal that a continuous backup may be writing."""
-        found = next(filter(None, map(self.journal, sorted(self._firsts, reverse=True))), None)
+        found = self._last_journal()
         return found if found and not found.last else None
 
     @functools.cached_property

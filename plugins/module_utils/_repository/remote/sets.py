@@ -40,13 +40,13 @@ _BEGINNING = 16 << 10
 
 def choose(store: Store, account: str, wanted: str) -> layout.StoredSet:
     """The set of this name, or the newest one. Raises PathError that names the sets there are."""
-    names = (catalog := layout.Catalog(store, account)).names()
-    name = names[-1] if names and wanted == LATEST else wanted
+    catalog = layout.Catalog(store, account)
+    name = catalog.newest() if wanted == LATEST else wanted
     # Most points of a journal are not listed.
     with contextlib.suppress(MissingObjectError):
         if is_set_name(name):
             return layout.read_set(store, account, name, catalog)
-    there = ", ".join(names[-10:]) or "none"
+    there = ", ".join(catalog.names()[-10:]) or "none"
     raise PathError(
         f"Backup set {wanted!r} of account {account} does not exist in {store.place}. Available sets: {there}.",
         error="set_not_found",
