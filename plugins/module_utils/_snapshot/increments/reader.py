@@ -138,7 +138,7 @@ class Moment:
     - after: the messages of this increment come after this sequence. messages: their number.
     - config, state: as in the JetStream API. consumers, sources: records of them, as in a manifest.
     - gone: the deleted messages between the first and the last sequence. delta: it has only those deleted since the
-      previous moment. `held` and `holds` then need the result of `Deletions.resolved`.
+      previous moment. `held` then needs the result of `Deletions.resolved`.
     - unchanged_until: the stream was still as at the moment before until this time; 0 if unknown. It follows the
       compressed content, because releases before 1.3.0 reject a new field in it.
     """
@@ -167,10 +167,6 @@ class Moment:
         """The sequences that the stream had."""
         first = max(self.first_seq, 1)
         return Ranges(((first, self.last_seq),) if first <= self.last_seq else ()).without(self.gone)
-
-    def holds(self, sequence: int) -> bool:
-        """Return whether the stream had this message at the moment."""
-        return self.first_seq <= sequence <= self.last_seq and sequence not in self.gone
 
     def dump(self) -> bytes:
         """Return the moment as an entry."""
