@@ -271,8 +271,9 @@ def run(seed: int, cases: range, limit: float) -> tuple[int, list[str], dict[str
     """Run cases until the time is over: (how many, what went wrong, figures)."""
     known = samples()
     # Loaded once, here, so that a case is charged for its own work alone.
-    from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import fingerprint  # noqa: F401
+    from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import engine, fingerprint  # noqa: F401
 
+    engine.accelerated()
     end = time.monotonic() + limit
     wrong: list[str] = []
     kinds: Counter[str] = Counter()
