@@ -38,11 +38,13 @@ def _events(bench: Bench, version: str, count: int) -> Row:
     oracle.ask(bench.endpoint, "STREAM.CREATE.E", {"name": "E", "subjects": ["events.>"]})
     bench.engine("backup", base := bench.path("base"), "E")
     bulk.publish(bench.endpoint, (f"events.orders.{number % 50}" for number in range(KEYS)))
+    options, log = {**bench.endpoint.connection(), "stream": "E", "mode": "incremental"}, bench.directory / "result"
     cli, engine = rounds(
         count,
         lambda: bench.cli("backup", "stream", "E", bench.path("cli"), "--no-progress"),
-        lambda: bench.engine("increment", shutil.copytree(base, bench.path("copy")), "E"),
+        lambda: measure_module("stream_backup", {**options, "path": shutil.copytree(base, bench.path("copy"))}, log),
     )
+    assert json.loads(log.read_text())["new_messages"] == KEYS
     title = f"{KEYS:,} events on {version}, incremental backup: {KEYS / engine.median('wall'):,.0f} a second"
     return Row(title, "80,000 a second", cli, engine, None)
 
