@@ -75,8 +75,9 @@ class MessageIndex:
             if at % _ENTRY.size:
                 at += 1
             elif obsolete(sequence := _ENTRY.unpack_from(shard, at)[1]):
-                shard[at : at + _ENTRY.size] = shard[-_ENTRY.size :]
-                del shard[-_ENTRY.size :]
+                last = len(shard) - _ENTRY.size
+                shard[at : at + _ENTRY.size] = shard[last:]
+                del shard[last:]
                 self._keyed -= 1
             else:
                 found.add(sequence)

@@ -74,7 +74,7 @@ class PackReader:
         small = [span for span in wanted if len(span) <= _SMALL]
         ahead = range(small[0].start, small[-1].stop) if small else range(0)
         if ahead.stop > cached.stop and 2 * len(ahead) <= 3 * sum(map(len, small)):
-            known = list(spool.read(held[ahead.start :]))
+            known = list(spool.read(held[small[0].start :]))
             rest = store.part(key, range(max(ahead.start, cached.stop), ahead.stop))
             cached, held = ahead, spool.fill(len(ahead), itertools.chain(known, rest))
         return _Opened(spool.write([table.rows]), table.start, cached, held.start)
