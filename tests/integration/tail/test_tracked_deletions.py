@@ -127,6 +127,46 @@ async def test_a_busy_bucket(running: Any, history: int) -> None:
         assert sequences == sorted(one for each in revisions.values() for one in each[-history:])
 
 
+async def test_a_deleted_revision_of_a_busy_subject(running: Any, monkeypatch) -> None:
+    """Its deletion saves the oldest revision, but the next write removes that before anybody can request it."""
+    chain = Chain(running, max_msgs_per_subject=40)
+    chain.write(*["busy"] * 40)
+    await chain.check()
+    chain.delete(deleted := chain.before.last - 1)
+    async with kit.opened(chain.endpoint) as js:
+        request, writes = js.stream_info, ["busy"] * 10
+
+        async def then_write(name: str) -> Any:
+            info = await request(name)
+            if writes:
+                await asyncio.to_thread(chain.write, writes.pop())
+            return info
+
+        monkeypatch.setattr(js, "stream_info", then_write)
+        await chain.take(js)
+    assert deleted not in [one.seq for one in chain.messages]
+
+
+async def test_a_deletion_during_rollups(running: Any, monkeypatch) -> None:
+    """A server stores a rollup before it purges the subject, so its count can still include the old message."""
+    chain = Chain(running, allow_rollup_hdrs=True)
+    await chain.check()
+    chain.delete(50)
+    async with kit.opened(chain.endpoint) as js:
+        request, keys = js.stream_info, list(range(100, 110))
+
+        async def during_a_rollup(name: str) -> Any:
+            if not keys:
+                return await request(name)
+            rounds.publish(chain.endpoint, f"S.{keys.pop()}", b"", headers={"Nats-Rollup": "sub"})
+            info = await request(name)
+            return dataclasses.replace(info, state=info.state.replace(messages=info.state.messages + 1))
+
+        monkeypatch.setattr(js, "stream_info", during_a_rollup)
+        await chain.take(js)
+    assert oracle.compare(oracle.dump(chain.endpoint, "S"), chain.messages) == []
+
+
 @pytest.mark.parametrize("max_pending", ["64MB", "2MB"])
 async def test_a_long_list(make_server: MakeServer, max_pending: str) -> None:
     """A queue is listed, because requesting its jobs costs more. A server may disconnect a client for that list."""

@@ -50,10 +50,10 @@ _PATIENCE, _PATIENCE_SECONDS = 50, 1.0
 _RACE_SECONDS = 8.0
 # Complete scans: of a small stream, and of another. The second also limits the long lists.
 _SMALL_PASSES, _PASSES = 10, 3
-# A server stores a message and removes those that it replaces in two steps. A response can show the state in between.
+# A server stores a rollup and purges the earlier messages in two steps. A response can show the state in between.
 _DEFICITS = 3
-# After so many rounds, revisions that later ones have displaced count even if the confirmation comes after the count.
-_STRICT_ROUNDS = 3
+# Requests for the revisions that have displaced others. More would not finish before the next write.
+_MOST_WITNESSES = 1000
 # A scan is cheaper than looking up more subjects.
 _MOST_WRITTEN = 200_000
 # Jobs that workers may finish between two requests, and the consumers and jobs for which requests are worthwhile.
@@ -187,9 +187,9 @@ class Tracker:
         """Returns false if the server's list is the cheaper way, or the only one."""
         await self._catch_up(tail, 0)
         waited, deficits, lost, since = 0, 0, 0.0, time.monotonic()
-        for number in itertools.count():
+        while True:
             found = await self._probe(await self._due())
-            proven, late = await self._count(tail, strict=number < _STRICT_ROUNDS)
+            proven, late = await self._count(tail)
             if proven:
                 return True
             surplus, waited = self._surplus(), waited + 1
@@ -211,7 +211,7 @@ class Tracker:
             waited, since = 0, time.monotonic()
         return False
 
-    async def _count(self, tail: Tail, *, strict: bool) -> tuple[bool, int]:
+    async def _count(self, tail: Tail) -> tuple[bool, int]:
         """Request the stream's state. Returns whether it is proven, and how many deletions may have followed it."""
         observed = max(tail.position, self._position)
         self._info = await self._js.stream_info(self._info.name)
@@ -219,17 +219,17 @@ class Tracker:
         jobs = self._deleted.others(self._whole) if self._small and not self._consumes else Ranges()
         probing = asyncio.ensure_future(probe(self._js, self._info, jobs))
         try:
-            late, displaced = await self._catch_up(tail, observed)
+            late = await self._catch_up(tail, observed)
             gone = await probing
         finally:
             probing.cancel()
-        if not (self._surplus() or late or (displaced and strict)):
+        if not (self._surplus() or late):
             return True, 0
         self._deleted.add(gone)
-        return bool(jobs) and not self._surplus(), late + displaced + gone.count
+        return bool(jobs) and not self._surplus(), late + gone.count
 
-    async def _catch_up(self, tail: Tail, observed: int) -> tuple[int, int]:
-        """Account for the new messages. Returns the numbers of gaps behind `observed`, and of confirmed revisions."""
+    async def _catch_up(self, tail: Tail, observed: int) -> int:
+        """Account for the new messages. Returns how many of the deletions may have followed the state."""
         await tail.follow(self._info)
         last = self._info.last_seq
         unread = Ranges.span(max(self._position + 1, tail.position + 1, self._first), last)
@@ -237,22 +237,40 @@ class Tracker:
         skipped = Ranges.covering(itertools.chain(*self._skipped, Ranges.span(self._position + 1, last)))
         self._position, self._skipped = last, []
         self._deleted.add(skipped)
-        displaced = await in_thread(lambda _stop: self._displaced()) if self._written else Ranges()
-        late = skipped.after(max(observed, self._first - 1)).count
-        if self._index.limit == 1 == self._info.config.get("max_msgs_per_subject"):
+        late, written, self._written = skipped.after(max(observed, self._first - 1)).count, self._written, {}
+        if not written:
+            return late
+        displaced, witnesses = await in_thread(lambda _stop: self._displaced(written))
+        same_limit = self._index.limit == Rules.of(self._info.config).max_msgs_per_subject
+        if same_limit and self._index.limit == 1:
             self._deleted.add(displaced)
-            return late, 0
-        # With a longer history, the explicit deletion of one revision saves the oldest one, and the count is the same.
-        return late, await self._probe(displaced)
+            return late
+        confirmed, state = await self._probe(displaced), self._info.state
+        may_be_purging = last in written.values() and state.messages != state.get("num_subjects")
+        if not confirmed or late or self._surplus() or may_be_purging or not same_limit:
+            return late + confirmed
+        return 0 if await self._all_exist(witnesses) else confirmed
 
-    def _displaced(self) -> Ranges:
-        """The messages for which the new ones of their subjects leave no room."""
-        written, self._written, found, limit = self._written, {}, [], self._index.limit
+    def _displaced(self, written: t.Mapping[bytes, int]) -> tuple[Ranges, set[int]]:
+        """The messages for which the new ones of their subjects leave no room, if the witnesses still exist.
+
+        Deleting a later revision saves the oldest one, and the count is the same. Purges and limits cannot do that.
+        """
+        found, witnesses, limit, config = list[int](), set[int](), self._index.limit, self._info.config
+        oldest_first = config.get("deny_delete") and not (Rules.of(config).ttl or is_queue(config))
         for key, rollup in written.items():
             if limit or rollup:
                 live = [one for one in self._index.sequences(key, self._is_obsolete) if one not in self._deleted]
-                found += live[: max(len(live) - limit if limit else 0, bisect.bisect_left(live, rollup))]
-        return Ranges.of(sorted(set(found)))
+                excess, rolled_up = len(live) - limit if limit else 0, bisect.bisect_left(live, rollup)
+                found += live[: max(excess, rolled_up)]
+                if excess > rolled_up and not oldest_first and len(witnesses) <= _MOST_WITNESSES:
+                    witnesses.update(live[excess:-1])
+        return Ranges.of(sorted(set(found))), witnesses
+
+    async def _all_exist(self, witnesses: set[int]) -> bool:
+        if len(witnesses) > _MOST_WITNESSES:
+            return False
+        return not await probe(self._js, self._info, Ranges.of(sorted(witnesses)))
 
     def _is_obsolete(self, sequence: int) -> bool:
         """Later deletions stay in the index, because this backup may have to be repeated."""
