@@ -58,7 +58,7 @@ def scan_tail(path: Data, stop: Stop = None) -> Iterator[Batch | Entry]:
     """
     scanner, last, ended = EntryScanner(choose(size_of(path))), 0, False
     for frame in frames_of(path, stop, allowance(path, 0)):
-        for one in scanner.feed(frame):
+        for one in scanner.scan(frame):
             ended = not isinstance(one, Batch)
             if isinstance(one, Batch):
                 if one.first <= last:

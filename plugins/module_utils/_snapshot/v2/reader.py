@@ -6,7 +6,8 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple, Union
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple, TypeVar, Union
 
 from ..._base.shapes import parse_json
 from ..codec.kernels import MAX_CONTENT
@@ -21,6 +22,7 @@ CONSUMER_PREFIX = b"consumers/"
 _CONSUMER_COST = 1024
 _COUNTS = ("messages", "bytes", "first_seq", "last_seq", "consumer_count")
 Buffer = Union[bytes, bytearray, memoryview]
+T = TypeVar("T")
 MAGIC = b"NATSARC1"
 #: Servers read names up to this size.
 MAX_NAME = 1 << 20
@@ -268,74 +270,84 @@ class EntryParser:
 
         Raises FormatError not_an_archive, v2_entry_invalid, and trailing_data for bytes after the end marker.
         """
+        return list(self.parse(data, None))
+
+    def parse(self, data: Buffer, scan: Callable[[bytes, int], tuple[T, int]] | None) -> Iterator[T | Entry]:
+        """The same, but `scan` may take entries first. For bytes and a position, it returns a result and its end."""
         if self._skip:
             taken = min(self._skip, len(data))
             self._skip -= taken
             self.offset += taken
             data = memoryview(data)[taken:]
         if not data:
-            return []
+            return
         self._pieces.append(bytes(data))
         self._have += len(data)
         if self._have < self._need:
-            return []
-        joined = self._pieces[0] if len(self._pieces) == 1 else b"".join(self._pieces)
-        entries: list[Entry] = []
-        pos = 0
+            return
+        joined, pos = self.rest, 0
+        self._pieces, self._need = [], 0
         if not self._started:
             if joined[: len(MAGIC)] != MAGIC:
                 raise FormatError("not_an_archive", "the snapshot does not start with NATSARC1", "decoded byte 0")
             self._started, pos = True, len(MAGIC)
-        pos = self._parse(joined, pos, entries)
-        rest = joined[pos:]
+        while pos < len(joined):
+            if self.ended:
+                raise self._invalid(pos, "unexpected data after the end marker", "trailing_data")
+            if scan and (found := scan(joined, pos))[1] > pos:
+                yield found[0]
+                pos = found[1]
+                continue
+            entry, pos = self._entry(joined, pos)
+            if entry is None:
+                break
+            self.ended = entry.is_end
+            yield entry
+        rest, self._skip = joined[pos:], max(pos - len(joined), 0)
         self._pieces, self._have = [rest] if rest else [], len(rest)
-        self.offset += pos
-        return entries
+        self.offset += pos - self._skip
+
+    @property
+    def rest(self) -> bytes:
+        """The beginning of an entry that continues in the next piece."""
+        return b"".join(self._pieces)
+
+    def place(self, pos: int = 0) -> str:
+        """For errors: a position in the bytes that `scan` has got last."""
+        return f"decoded byte {self.offset + pos}"
 
     def finish(self) -> None:
         """Raise FormatError v2_end_missing if the end marker is missing."""
         if not self.ended:
-            where = self.offset + self._have
-            raise FormatError("v2_end_missing", "the snapshot has no end marker", f"decoded byte {where}")
+            raise FormatError("v2_end_missing", "the snapshot has no end marker", self.place(self._have))
 
-    def _parse(self, data: bytes, pos: int, entries: list[Entry]) -> int:
-        """Append the entries in data from pos on. Return the position after the last one."""
-        end = len(data)
-        self._need = 0
-        while pos < end:
-            if self.ended:
-                raise self._invalid(pos, "unexpected data after the end marker", "trailing_data")
-            try:
-                name_size, time_ns, sequence, header_size, payload_size, start = read_numbers(data, pos)
-            except IndexError:
-                break
-            except ValueError as error:
-                raise self._invalid(pos, f"an entry declares {error}") from None
-            with_header = self._headers or not sequence
-            kept = payload_size if self._payloads and sequence else min(payload_size, 0 if sequence else self._keep)
-            name_end = start + name_size
-            header_end = name_end + header_size
-            collect_end = header_end + kept if with_header or kept else name_end
-            if collect_end > end:
-                self._need = collect_end - pos
-                break
-            entry = Entry(
-                data[start:name_end],
-                time_ns,
-                sequence,
-                header_size,
-                payload_size,
-                data[name_end:header_end] if with_header else None,
-                data[header_end : header_end + kept] if kept or not payload_size else None,
-                self.offset + pos,
-            )
-            entries.append(entry)
-            if entry.is_end:
-                self.ended = True
-            pos = header_end + payload_size
-        if pos > end:
-            self._skip, pos = pos - end, end
-        return pos
+    def _entry(self, data: bytes, pos: int) -> tuple[Entry | None, int]:
+        """Return the entry at pos and its end, which can lie beyond data; None and pos if it needs more bytes."""
+        try:
+            name_size, time_ns, sequence, header_size, payload_size, start = read_numbers(data, pos)
+        except IndexError:
+            return None, pos
+        except ValueError as error:
+            raise self._invalid(pos, f"an entry declares {error}") from None
+        with_header = self._headers or not sequence
+        kept = payload_size if self._payloads and sequence else min(payload_size, 0 if sequence else self._keep)
+        name_end = start + name_size
+        header_end = name_end + header_size
+        collect_end = header_end + kept if with_header or kept else name_end
+        if collect_end > len(data):
+            self._need = collect_end - pos
+            return None, pos
+        entry = Entry(
+            data[start:name_end],
+            time_ns,
+            sequence,
+            header_size,
+            payload_size,
+            data[name_end:header_end] if with_header else None,
+            data[header_end : header_end + kept] if kept or not payload_size else None,
+            self.offset + pos,
+        )
+        return entry, header_end + payload_size
 
     def _invalid(self, pos: int, message: str, error: str = "v2_entry_invalid") -> FormatError:
-        return FormatError(error, message, f"decoded byte {self.offset + pos}")
+        return FormatError(error, message, self.place(pos))

@@ -21,7 +21,7 @@ from ..data import MOST_CONSUMER, Allowance, Data
 from ..errors import FormatError
 from ..ranges import HIGHEST
 from .encode import encode_columns, encode_messages
-from .reader import MAGIC, MAX_NAME, Entry, EntryOrder, EntryParser, Message, read_numbers
+from .reader import MAX_NAME, Entry, EntryOrder, EntryParser, Message, read_numbers
 
 # The usual five numbers of an entry, in groups whose values repeat: the time in three, and the sequence in two.
 _USUAL = re.compile(
@@ -79,83 +79,38 @@ def _scan(data: bytes, pos: int, least: int, most: int, longest: int) -> array[i
     return array("Q", rows)
 
 
-class EntryScanner:
+class EntryScanner(EntryParser):
     """Takes the frames of a file, and returns its messages in batches, and each other entry by itself.
 
-    Sequences rise within a batch. The caller checks the order of the batches. `keep`: as for `EntryParser`.
+    Sequences rise within a batch. The caller checks the order of the batches.
     """
 
     def __init__(self, engine: Engine, keep: int = MAX_CONTENT) -> None:
-        self._engine, self._keep = engine, keep
-        self._pieces: list[bytes] = []
+        super().__init__(keep=keep)
+        self._engine = engine
+        #: The frames that are not parsed completely. Their ends count from the start of the file.
         self._sources: list[Source] = []
-        self._size, self._need = 0, len(MAGIC)
-        self._offset = 0
-        self._ended = False
+        self._decoded = 0
 
-    @property
-    def rest(self) -> bytes:
-        """The beginning of an entry that continues in the next frame."""
-        return b"".join(self._pieces)
-
-    def place(self, pos: int = 0) -> str:
-        """A position in the data of the current batch, for messages."""
-        return f"decoded byte {self._offset + pos}"
-
-    def feed(self, frame: Frame) -> t.Iterator[Batch | Entry]:
-        """Raises the errors of `EntryParser.feed` and of S2."""
+    def scan(self, frame: Frame) -> t.Iterator[Batch | Entry]:
+        """Raises the errors of `feed` and of S2."""
         content = self._engine.decode(frame)
-        self._pieces += filter(None, (content,))
-        self._size += len(content)
-        self._sources += Source.of(self._size, frame, content)
-        if self._size < self._need:
-            return
-        data, pos = self.rest, 0 if self._offset else len(MAGIC)
-        self._pieces, self._need = [], 1
-        if pos:
-            EntryParser().feed(data[:pos])
-        while pos < len(data):
-            if self._ended:
-                raise FormatError("trailing_data", "unexpected data after the end marker", self.place(pos))
-            if batch := scan_entries(data, pos, self._engine):
-                yield dataclasses.replace(batch, sources=self._sources)
-                pos = batch.rows[END - COLUMNS]
-                continue
-            entry, end = self._other(data, pos)
-            if entry is None:
-                self._need = end - pos
-                break
-            yield entry
-            self._ended, pos = entry.is_end, end
-        self._sources = [one._replace(end=one.end - pos) for one in self._sources if one.end > pos]
-        self._pieces, self._size = [data[pos:]] if pos < len(data) else [], len(data) - pos
-        self._offset += pos
+        self._decoded += len(content)
+        self._sources = [one for one in self._sources if one.end > self.offset]
+        self._sources += Source.of(self._decoded, frame, content)
+        return self.parse(content, self._messages)
 
-    def _other(self, data: bytes, pos: int) -> tuple[Entry | None, int]:
-        """The entry at which a scan has stopped, or None if it is incomplete, and where it ends."""
-        try:
-            name, time_ns, sequence, header, payload, start = read_numbers(data, pos)
-        except IndexError:
-            return None, len(data) + 1
-        except ValueError as error:
-            raise FormatError("v2_entry_invalid", f"an entry declares {error}", self.place(pos)) from None
-        body = start + name + header
-        if body + payload > len(data):
-            return None, body + payload
-        content = data[start + name : body], data[body : body + min(payload, self._keep)]
-        offset = self._offset + pos
-        return Entry(data[start : start + name], time_ns, sequence, header, payload, *content, offset), body + payload
+    def _messages(self, data: bytes, pos: int) -> tuple[Batch, int]:
+        if not (batch := scan_entries(data, pos, self._engine)):
+            return batch, pos
+        sources = [one._replace(end=one.end - self.offset) for one in self._sources]
+        return dataclasses.replace(batch, sources=sources), batch.rows[END - COLUMNS]
 
     def bounds(self, batch: Batch) -> t.Iterator[Entry]:
         """The first and the last message of the current batch, without their content."""
         for index in sorted({0, len(batch) - 1}):
             one = batch.spans(((index, index + 1),))
-            yield Entry(one.subjects[0], one.times[0], one.first, 0, 0, None, None, self._offset + one.rows[START])
-
-    def finish(self) -> None:
-        """Raise FormatError v2_end_missing if the end marker is missing."""
-        if not self._ended:
-            raise FormatError("v2_end_missing", "the snapshot has no end marker", self.place(self._size))
+            yield Entry(one.subjects[0], one.times[0], one.first, 0, 0, None, None, self.offset + one.rows[START])
 
 
 class SnapshotScanner(EntryScanner):
@@ -167,7 +122,7 @@ class SnapshotScanner(EntryScanner):
 
     def batches(self, frame: Frame) -> t.Iterator[Batch]:
         """Raises FormatError."""
-        for one in self.feed(frame):
+        for one in self.scan(frame):
             for entry in self.bounds(one) if isinstance(one, Batch) else (one,):
                 self.order.accept(entry)
             if isinstance(one, Batch):
