@@ -25,9 +25,62 @@ _STRIDE = _LINE.groups + 1
 _PROBE = 2048
 
 
-def numbers(texts: list[bytes]) -> list[int]:
+def _numbers(texts: list[bytes]) -> list[int]:
     """Parse decimal numbers, several times as fast as `int` does. Raises ValueError."""
+    if not b"".join(texts).isdigit():
+        raise ValueError("a field is not a number")
     return t.cast("list[int]", json.loads(f"[{b','.join(texts).decode()}]"))
+
+
+def ack_numbers(replies: t.Sequence[bytes]) -> tuple[list[int], list[int], list[int], int]:
+    """Parse the reply subjects of one consumer's deliveries. Raises ValueError.
+
+    Returns their stream sequences, consumer sequences and times, and how many messages are pending after the last.
+    """
+    # $JS.ACK[.<domain>.<account>].<stream>.<consumer>.<deliveries>.<sequence>.<count>.<time>.<pending>[.<token>]
+    words = b".".join(replies).split(b".")
+    width, uneven = divmod(len(words), len(replies))
+    at = 5 if width == 9 else 7
+    if uneven or width < at + 4:
+        raise ValueError("its reply subject is not for acknowledgements")
+    sequences, counts, times = (_numbers(words[column::width]) for column in range(at, at + 3))
+    return sequences, counts, times, int(words[at + 3 - width])
+
+
+class Split:
+    """Received bytes, split at everything that looks like a delivery. `before`: the bytes up to the first such piece.
+
+    A payload can look like a delivery. So a piece is one only if it follows a complete message, and has its size.
+    """
+
+    def __init__(self, data: bytes) -> None:
+        parts = _LINE.split(data)
+        self.before = parts[0]
+        self._lines, self._subjects, self._sids, self._replies, self._cuts, self._sizes, self._bodies = (
+            parts[at + 1 :: _STRIDE] for at in range(_STRIDE)
+        )
+
+    def runs(self) -> t.Iterator[tuple[int | None, slice]]:
+        """All pieces but the last, in runs of one subscription. That is `None` for pieces of a wrong size."""
+        # Compared as text, because a payload's lookalike need not be a valid number.
+        lengths = json.dumps(list(map(len, self._bodies[:-1])))[1:-1].encode().split(b", ")
+        end = 0
+        for (sid, complete), run in itertools.groupby(zip(self._sids[:-1], map(operator.eq, self._sizes, lengths))):
+            begin, end = end, end + len(list(run))
+            yield int(sid) if complete else None, slice(begin, end)
+
+    def columns(self, run: slice) -> tuple[list[bytes], list[bytes], list[bytes], list[bytes]]:
+        """The arguments of `TakeBatch`."""
+        return self._subjects[run], self._replies[run], *_separated(self._bodies[run], self._cuts[run])
+
+    def raw(self, run: slice) -> bytes:
+        """These pieces as they were received, without the line break before the next one."""
+        return _END.join(itertools.chain(*zip(self._lines[run], self._bodies[run])))
+
+    def size(self, run: slice) -> int:
+        """Their length, with that line break."""
+        parts = self._lines[run] + self._bodies[run]
+        return sum(map(len, parts)) + len(_END) * len(parts)
 
 
 def deliver_in_batches(subscription: Subscription, take: TakeBatch) -> None:
@@ -40,11 +93,7 @@ def deliver_in_batches(subscription: Subscription, take: TakeBatch) -> None:
 
 
 class BatchParser:
-    """Wraps nats-py's parser, and splits a socket read at everything that looks like a delivery.
-
-    A payload can look like one. So a piece counts only if nats-py is between two messages, and if it has the announced
-    size. nats-py gets all other bytes.
-    """
+    """Wraps nats-py's parser, which gets all bytes but the runs of deliveries."""
 
     def __init__(self, library: t.Any, takers: t.Mapping[int, TakeBatch]) -> None:
         self._library, self._takers = library, takers
@@ -68,29 +117,24 @@ class BatchParser:
             return
         self._splitting = True
         try:
-            await self._dispatch(_LINE.split(data))
+            await self._dispatch(Split(data))
         finally:
             self._splitting = False
 
-    async def _dispatch(self, parts: list[bytes]) -> None:
-        lines, subjects, sids, replies, cuts, sizes, bodies = (parts[at + 1 :: _STRIDE] for at in range(_STRIDE))
-        await self._library.parse(parts[0] + _END)
-        # Compared as text, because a payload's lookalike need not be a valid number.
-        lengths = json.dumps(list(map(len, bodies[:-1])))[1:-1].encode().split(b", ")
-        end = 0
-        for (sid, complete), run in itertools.groupby(zip(sids[:-1], map(operator.eq, sizes, lengths))):
-            begin, end = end, end + len(list(run))
-            take, at = self._takers.get(int(sid)), slice(begin, end)
-            if take is None or not complete or self._within_message():
-                await self._library.parse(_END.join(itertools.chain(*zip(lines[at], bodies[at]), (b"",))))
-            elif (pause := take(subjects[at], replies[at], *_separated(bodies[at], cuts[at]))) is not None:
+    async def _dispatch(self, split: Split) -> None:
+        await self._library.parse(split.before + _END)
+        for sid, run in split.runs():
+            take = None if sid is None or self._within_message() else self._takers.get(sid)
+            if take is None:
+                await self._library.parse(split.raw(run) + _END)
+            elif (pause := take(*split.columns(run))) is not None:
                 await pause
-        await self._library.parse(lines[-1] + _END + bodies[-1])
+        await self._library.parse(split.raw(slice(-1, None)))
 
 
 def _separated(bodies: list[bytes], cuts: list[bytes]) -> tuple[list[bytes], list[bytes]]:
     """The header blocks and the payloads."""
     if not any(cuts):
         return [b""] * len(bodies), bodies
-    sizes = numbers([one or b"0" for one in cuts])
+    sizes = _numbers([one or b"0" for one in cuts])
     return [body[:size] for body, size in zip(bodies, sizes)], [body[size:] for body, size in zip(bodies, sizes)]

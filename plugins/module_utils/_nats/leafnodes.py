@@ -23,6 +23,7 @@ from array import array
 from .._base.times import SECOND, format_time
 from .._base.waiting import within
 from .connection import Connection
+from .deliveries import ack_numbers
 from .errors import (
     CONSUMER_NOT_FOUND,
     NO_CONSUMER,
@@ -465,11 +466,8 @@ def _parse(
     inbox: str, subject: bytes, reply: bytes, header: bytes, data: bytes, *, bare: bool
 ) -> tuple[int, Delivered]:
     """A message as it is stored, and its number among the deliveries. Raises ProtocolError."""
-    # $JS.ACK[.<domain>.<account>].<stream>.<consumer>.<deliveries>.<sequence>.<number>.<time>.<pending>[.<token>]
-    words = reply.split(b".")
-    at = 5 if len(words) == 9 else 7
     try:
-        sequence, number, time_ns, pending = map(int, words[at : at + 4])
+        (sequence,), (number,), (time_ns,), pending = ack_numbers([reply])
         size = len(data)
         if bare:
             header, _name, added = header.rpartition(_SIZE)

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import functools
 import typing as t
@@ -21,7 +22,8 @@ from .._restore.verify.counts import held_sequences
 from .._snapshot.check.fingerprint import Fields, compare_decoded, fields, retrace
 from .._snapshot.ranges import Ranges
 from .._snapshot.reader import open_snapshot
-from .readback import Readback, Stored
+from .._snapshot.v2.encode import Columns
+from .readback import Readback
 
 #: This many differences are described. The others are only counted.
 NAMED = 10
@@ -55,15 +57,17 @@ def read_and_compare(
     Raises NatsError and FormatError.
     """
     snapshot = functools.cache(lambda: open_snapshot(data, known=backup.known_bytes))
+    batches = readback.batches(info.config, info.state)
     if backup.format == "V2":
-        same, messages, size = retrace(data, readback.messages(info.config, info.state), backup.known_bytes)
+        same, messages, size = retrace(data, batches, backup.known_bytes)
     else:
-        same, messages, size = compare_decoded(snapshot(), readback.messages(info.config, info.state), stop)
+        same, messages, size = compare_decoded(snapshot(), batches, stop)
     if same:
         return Reading(messages, size)
+    collections.deque(batches, 0)  # its consumer would go on delivering
     # Something differs. Read everything again, and compare each message, which is slower.
     found = _Differences(held_sequences(info.state))
-    stored = found.counted(readback.messages(info.config, info.state))
+    stored = found.counted(readback.batches(info.config, info.state))
     for ours, theirs in _merge(fields(snapshot(), stop), stored, lambda message: message[0]):
         found.compare(ours, theirs)
     return Reading(found.messages, found.size, tuple(found.named), found.count, found.gone)
@@ -95,12 +99,12 @@ class _Differences:
         self.named: list[str] = []
         self.count = self.gone = self.messages = self.size = 0
 
-    def counted(self, stored: t.Iterator[Stored]) -> t.Iterator[Stored]:
+    def counted(self, batches: t.Iterator[Columns]) -> t.Iterator[Fields]:
         """Count the messages that pass."""
-        for message in stored:
-            self.messages += 1
-            self.size += len(message.header) + len(message.payload)
-            yield message
+        for batch in batches:
+            self.messages += len(batch.sequences)
+            self.size += batch.size
+            yield from zip(*batch)
 
     def compare(self, one: Fields | None, other: Fields | None) -> None:
         if one is None and other is not None:

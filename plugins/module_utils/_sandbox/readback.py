@@ -9,6 +9,7 @@ from __future__ import annotations
 import base64
 import io
 import json
+import operator
 import re
 import secrets
 import socket
@@ -16,24 +17,21 @@ import typing as t
 
 from .._base.text import count
 from .._base.times import parse_ns
+from .._nats.deliveries import Split, ack_numbers
 from .._nats.errors import ApiError, AuthenticationError, ConnectionLostError, NatsError, RequestTimeoutError, api_error
 from .._nats.model import Json, StreamState
 from .._nats.subjects import require_sendable
+from .._snapshot.v2.encode import Columns
 
 _VISITED = re.compile(rb"Nats-Last-Stream: *(\d+)")
 _STALLED = re.compile(rb"Nats-Consumer-Stalled: *(\S+)")
-# Groups: subject, sequence, time, pending messages, size of the headers, total size. See `_delivered` for the reply.
-_DELIVERY = re.compile(
-    rb"H?MSG ([^ ]+) \d+ \$JS\.ACK\.(?:[^. ]+\.[^. ]+\.)??[^. ]+\.natsops_\w+"
-    rb"\.\d+\.(\d+)\.\d+\.(\d+)\.(\d+)[^ ]* (?:(\d+) )??(\d+)\r\n"
-).match
 _WINDOW = 256
 _BYTES = 8 * 1024 * 1024
 _NOT_FOUND = 10037
 _HEARTBEAT = 500_000_000
 # Heartbeats and the like in a row without a message.
 _MOST_IDLE = 120
-_READ = 1 << 20
+_READ, _LEAST_SPLIT = 256 << 10, 32 << 10
 _END = b"\r\n"
 
 
@@ -57,7 +55,7 @@ class Readback:
         self._early: list[Frame] = []
         wire.subscribe(self._answers + ".*")
 
-    def messages(self, config: Json, state: StreamState) -> t.Iterator[Stored]:
+    def batches(self, config: Json, state: StreamState) -> t.Iterator[Columns]:
         """Return every message of the stream with that configuration and state, by rising sequence.
 
         It uses a new consumer if that is allowed and changes nothing. Otherwise it asks for each sequence. Raises
@@ -93,40 +91,35 @@ class Readback:
             # The first messages can arrive before the answer to the creation of the consumer.
             self._early.append(frame)
 
-    def _delivered(self, inbox: str, end: int) -> t.Iterator[Stored]:
+    def _delivered(self, inbox: str, end: int) -> t.Iterator[Columns]:
         """Return messages up to the sequence `end`. Messages that the server cannot read are skipped."""
         receive, last, idle, pending = self._wire.receive, 0, 0, 1
         own = inbox.encode()
         early, self._early = self._early[::-1], []
         while pending and last < end:
-            buffered, left = ([], 0) if early else self._wire.deliveries(last)
-            if buffered:
-                last, pending, idle = buffered[-1].sequence, left, 0
-                yield from buffered
-                continue
-            subject, reply, header, payload = frame = early.pop() if early else receive()
-            if not reply.startswith(b"$JS.ACK."):
-                if subject == own:
-                    idle += 1
-                    self._flow(frame)
-                    visited = _VISITED.search(header)
-                    if visited and int(visited[1]) >= end:
-                        return
-                if idle > _MOST_IDLE:
-                    raise RequestTimeoutError(
-                        f"Timed out reading the restored stream, with {count(pending, 'message')} still undelivered."
-                    )
-                continue
-            # $JS.ACK[.<domain>.<account>].<stream>.<consumer>.<deliveries>.<sequence>.<...>.<time>.<pending>[.<token>]
-            words = reply.split(b".")
-            at = 5 if len(words) == 9 else 7
-            sequence, pending, idle = int(words[at]), int(words[at + 3]), 0
-            if sequence <= last:
-                raise ConnectionLostError(
-                    f"The consumer delivered message {sequence} out of order, after message {last}."
-                )
-            last = sequence
-            yield Stored(sequence, int(words[at + 2]), subject, header, payload)
+            run = None if early else self._wire.deliveries()
+            if run is None:
+                frame = early.pop() if early else receive()
+                if not frame.reply.startswith(b"$JS.ACK."):
+                    if frame.subject == own:
+                        idle += 1
+                        self._flow(frame)
+                        visited = _VISITED.search(frame.header)
+                        if visited and int(visited[1]) >= end:
+                            return
+                    if idle > _MOST_IDLE:
+                        left = count(pending, "message")
+                        raise RequestTimeoutError(
+                            f"Timed out reading the restored stream, with {left} still undelivered."
+                        )
+                    continue
+                run = tuple([field] for field in frame)
+            subjects, replies, headers, payloads = run
+            sequences, _counts, times, pending = ack_numbers(replies)
+            if not all(map(operator.lt, (last, *sequences), sequences)):
+                raise ConnectionLostError(f"The consumer delivered messages out of order, after message {last}.")
+            last, idle = sequences[-1], 0
+            yield Columns(sequences, times, subjects, headers, payloads)
 
     def _flow(self, frame: Frame) -> None:
         """Answer flow control. Without an answer, the server stops after one window."""
@@ -135,7 +128,7 @@ class Readback:
         if answer_to:
             self._wire.publish((answer_to.decode(), "", b""))
 
-    def _fetched(self, stream: str, state: StreamState) -> t.Iterator[Stored]:
+    def _fetched(self, stream: str, state: StreamState) -> t.Iterator[Columns]:
         """Ask for each sequence, with many requests at once. Over a gap, ask for the next message."""
         count, last = state.messages, state.last_seq
         sequence = max(1, state.first_seq)
@@ -143,9 +136,10 @@ class Readback:
         while sequence <= last:
             wanted = range(sequence, min(sequence + window, last + 1))
             found = [one for one in self._get(stream, [{"seq": each} for each in wanted]) if one is not None]
-            yield from found
             sequence = wanted.stop
-            if not found and sequence <= last:
+            if found:
+                yield Columns(*zip(*found))
+            elif sequence <= last:
                 (following,) = self._get(stream, [{"seq": sequence, "next_by_subj": ">"}])
                 if following is None:
                     return
@@ -250,7 +244,7 @@ class Wire:
     def __init__(
         self, port: int, user: str, password: str, timeout: float = 30.0, moved: t.Callable[[int], None] | None = None
     ) -> None:
-        self._subscriptions = 0
+        self._subscriptions, self._split_size = 0, _LEAST_SPLIT
         try:
             self._socket = socket.create_connection(("127.0.0.1", port), timeout)
         except OSError as exc:
@@ -307,23 +301,14 @@ class Wire:
             elif line.startswith(b"-ERR"):
                 raise NatsError(f"The temporary nats-server returned an error: {line[5:85].decode(errors='replace')}.")
 
-    def deliveries(self, last: int) -> tuple[list[Stored], int]:
-        """Take the complete deliveries in the buffer whose sequences rise from `last`, which is faster than `receive`.
-
-        Also returns how many messages are pending after them.
-        """
-        data, pos, pending, taken = self._reader.peek(), 0, b"0", []
-        while found := _DELIVERY(data, pos):
-            subject, number, time_ns, left, header, size = found.groups()
-            start, sequence = found.end(), int(number)
-            body, end = start + int(header) if header else start, start + int(size)
-            if end + len(_END) > len(data) or sequence <= last:
-                break
-            # Stored() would run Python code for each.
-            taken.append(tuple.__new__(Stored, (sequence, int(time_ns), subject, data[start:body], data[body:end])))
-            pos, last, pending = end + len(_END), sequence, left
-        self._reader.read(pos)
-        return taken, int(pending)
+    def deliveries(self) -> tuple[list[bytes], ...] | None:
+        """Take the next run of deliveries from the buffer, as a list for each field of `Frame`; None without one."""
+        split = Split(_END + self._reader.peek()[: self._split_size])
+        sid, run = next(split.runs(), (None, slice(0)))
+        size = 0 if split.before or sid is None else split.size(run)
+        # What follows a run is split in vain.
+        self._split_size = max(2 * size, _LEAST_SPLIT)
+        return split.columns(run) if self._reader.read(size) else None
 
     def _frame(self, words: list[bytes]) -> Frame:
         head = 0

@@ -4,11 +4,16 @@
 
 """Backups that are large enough for the compiled kernels, and for many batches. A plain client reads the results."""
 
+import contextlib
 import dataclasses
 import random
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import format_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.compare import read_and_compare
+from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.readback import Readback, Wire
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.engine import accelerated
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
 
@@ -124,3 +129,15 @@ def restored_with_a_damaged_record(make_server, tmp_path):
 def test_a_damaged_v1_record_does_not_take_its_neighbours_along(make_server, tmp_path):
     _result, before, after = restored_with_a_damaged_record(make_server, tmp_path)
     assert [one for one in after if one.seq != 3] == [*before[:2], *before[3:8]]
+
+
+def test_a_drill_names_a_difference_at_the_start_of_a_long_stream(server, tmp_path):
+    """It reads the stream a second time, and must not mix in deliveries of its first consumer."""
+    oracle.ask(server, "STREAM.CREATE.EVENTS", EVENTS)
+    bulk.publish(server, ["events.a"] * KEYS)
+    backup = inspect(str(backed_up(server, "EVENTS", tmp_path / "backup")))
+    info, login = StreamInfo.parse(oracle.stream_info(server, "EVENTS")), server.connection()
+    oracle.ask(server, "STREAM.MSG.DELETE.EVENTS", {"seq": 5, "no_erase": True})
+    with contextlib.closing(Wire(server.port, login["user"], login["password"])) as wire:
+        reading = read_and_compare(backup, backup.data, Readback(wire), info, lambda: False)
+    assert (reading.messages, reading.differences) == (KEYS - 1, ("message 5: not restored",))

@@ -9,18 +9,24 @@ from pathlib import Path
 
 import google_crc32c
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import fingerprint
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.fingerprint import (
     Fields,
     Retraced,
     fields,
-    retrace,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.encode import Columns
 
 from . import writers
 
 ARCHIVES = sorted((Path(__file__).parent / "fixtures" / "2.15.2").glob("*/stream.arc.s2"))
+
+
+def retrace(path: Path, messages: list[Fields]) -> Retraced:
+    batches = (Columns(*zip(*messages[at : at + 20], strict=True)) for at in range(0, len(messages), 20))
+    return fingerprint.retrace(path, batches)
 
 
 def read(path: Path) -> list[Fields]:

@@ -19,13 +19,13 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.compare
     consumer_differences,
     read_and_compare,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.readback import Stored
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.fingerprint import (
     Fields,
     fields,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import SnapshotConsumer
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.encode import Columns
 
 FIXTURES = Path(__file__).parents[1] / "archive" / "fixtures"
 
@@ -36,11 +36,11 @@ class Fake:
     def __init__(self, messages: list[Fields]) -> None:
         self.read = messages
 
-    def messages(self, config: dict[str, Any], state: dict[str, Any]) -> Iterator[Stored]:
+    def batches(self, config: dict[str, Any], state: dict[str, Any]) -> Iterator[Columns]:
         assert config["name"]
         assert "messages" in state
-        for message in self.read:
-            yield Stored(*message)
+        for at in range(0, len(self.read), 20):
+            yield Columns(*zip(*self.read[at : at + 20], strict=True))
 
 
 def compared(backup: Backup, messages: list[Fields], **config: Any) -> Reading:

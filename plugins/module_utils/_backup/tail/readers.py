@@ -24,7 +24,7 @@ from ..._base.times import ZERO, parse_ns
 from ..._base.waiting import Deadline, within
 from ..._nats.api import JetStream
 from ..._nats.connection import Connection, Take
-from ..._nats.deliveries import TakeBatch, deliver_in_batches, numbers
+from ..._nats.deliveries import TakeBatch, ack_numbers, deliver_in_batches
 from ..._nats.errors import NO_CONSUMER, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json, StoredMessage, StreamInfo
 from ..._snapshot.ranges import Ranges
@@ -374,19 +374,15 @@ class PushReader:
     ) -> t.Awaitable[t.Any] | None:
         if self._broken:
             return None
-        # $JS.ACK[.<domain>.<account>].<stream>.<consumer>.<deliveries>.<sequence>.<count>.<time>.<pending>[.<token>]
-        words, count = b".".join(replies).split(b"."), len(replies)
-        width = len(words) // count
-        at = 5 if width == 9 else 7
-        found = numbers(words[at::width] + words[at + 1 :: width] + words[at + 2 :: width])
-        expected = list(range(self._count + 1, self._count + 1 + count))
-        self._count += count
+        sequences, counts, times, _pending = ack_numbers(replies)
+        expected = list(range(self._count + 1, self._count + 1 + len(replies)))
+        self._count += len(replies)
         was_full = self._intake.full
-        if found[count:-count] != expected or was_full:
+        if counts != expected or was_full:
             self._broken = True
             return None
         texts = subject_text(b" ".join(subjects)).split(" ")
-        fields = zip(found, found[-count:], texts, headers, map(len, payloads), payloads)
+        fields = zip(sequences, times, texts, headers, map(len, payloads), payloads)
         # Message() would run Python code for each.
         self._intake.take(*map(tuple.__new__, itertools.repeat(Message), fields))
         if self._draining and self._intake.full:

@@ -13,16 +13,12 @@ from ..codec.crc32c import extend, masked
 from ..codec.s2 import Frame, Path, decode_frame, frames_of
 from ..data import allowance
 from ..reader import Snapshot
-from ..v2.encode import encode_columns
+from ..v2.encode import Columns, encode_columns
 from ..v2.reader import EntryParser, write_entry
 from ..v2.scanner import as_entries
 
 Fields = tuple[int, int, bytes, bytes, bytes]
 _END = write_entry(b"", 0, 0, b"", b"")
-# So many bytes are still in the processor's cache when their checksum is computed.
-_PIECE = 128 * 1024
-# About the bytes of an entry beside its headers and payload.
-_OVERHEAD = 40
 
 
 def fields(snapshot: Snapshot, stop: Callable[[], bool] | None = None) -> Iterator[Fields]:
@@ -45,7 +41,7 @@ class Retraced(NamedTuple):
 class _Encoded:
     """The messages in the encoding of the snapshot, with the end marker. They are produced piece by piece."""
 
-    def __init__(self, messages: Iterable[Fields]) -> None:
+    def __init__(self, messages: Iterable[Columns]) -> None:
         self._left = iter(messages)
         self._rest = b""
         self._ended = False
@@ -54,34 +50,34 @@ class _Encoded:
 
     def take(self, count: int) -> bytes:
         """Return the next count bytes, or all that are left."""
-        while len(self._rest) < count and not self._ended:
-            self._rest += self._next(min(count - len(self._rest), _PIECE))
-        taken, self._rest = self._rest[:count], self._rest[count:]
-        return taken
+        pieces, size = [self._rest], len(self._rest)
+        while size < count and not self._ended:
+            pieces.append(self._next())
+            size += len(pieces[-1])
+        data = b"".join(pieces)
+        self._rest = data[count:]
+        return data[:count]
 
     def checksum(self, count: int) -> int | None:
         """Return the CRC-32C of the next count bytes, or None if fewer are left."""
         crc, piece = 0, self._rest
         while len(piece) < count:
             crc, count = extend(crc, piece), count - len(piece)
-            piece = self._next(min(count, _PIECE))
+            piece = self._next()
             if not piece:
                 return None
         self._rest = piece[count:]
         return extend(crc, piece[:count])
 
-    def _next(self, least: int) -> bytes:
-        """Return the next entries, about least bytes of them; empty after the end marker."""
-        taken, size, end = [], 0, b""
-        for one in self._left:
-            taken.append(one)
-            size += len(one[3]) + len(one[4])
-            if size + len(taken) * _OVERHEAD >= least:
-                break
-        else:
+    def _next(self) -> bytes:
+        """Return the next entries; empty after the end marker."""
+        batch = next(self._left, None)
+        if batch is None:
             end, self._ended = b"" if self._ended else _END, True
-        self.messages, self.size = self.messages + len(taken), self.size + size
-        return b"".join((*(encode_columns(*zip(*taken)) if taken else ()), end))
+            return end
+        self.messages += len(batch.sequences)
+        self.size += batch.size
+        return b"".join(encode_columns(*batch))
 
     @property
     def exhausted(self) -> bool:
@@ -89,8 +85,8 @@ class _Encoded:
         return self._ended and not self._rest
 
 
-def retrace(path: Path, messages: Iterable[Fields], known: int = 0) -> Retraced:
-    """Compare messages (sequence, time, subject, header, payload) with a valid V2 snapshot, which is not decoded.
+def retrace(path: Path, messages: Iterable[Columns], known: int = 0) -> Retraced:
+    """Compare messages with a valid V2 snapshot, which is not decoded.
 
     Behind the first message's block, blocks with the same length and CRC-32C count as equal. Raises FormatError and
     OSError.
@@ -108,7 +104,9 @@ def retrace(path: Path, messages: Iterable[Fields], known: int = 0) -> Retraced:
     return Retraced(same, encoded.messages, encoded.size)
 
 
-def compare_decoded(snapshot: Snapshot, messages: Iterable[Fields], stop: Callable[[], bool] | None = None) -> Retraced:
+def compare_decoded(
+    snapshot: Snapshot, messages: Iterable[Columns], stop: Callable[[], bool] | None = None
+) -> Retraced:
     """The same for any snapshot, byte by byte."""
     encoded = _Encoded(messages)
     pieces = (bytes(piece) for batch in snapshot.batches(stop) for piece, _source in as_entries(batch).pieces())

@@ -10,6 +10,7 @@ import functools
 import re
 import struct
 from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from ..codec.varint import write_uvarint, write_varint
 from .reader import Message, write_entry
@@ -18,6 +19,21 @@ from .reader import Message, write_entry
 _FEW, _BATCH_BYTES = 16, 4 << 20
 _CONTINUED, _FINAL = bytes(range(128, 256)) * 2, bytes(range(128)) * 2
 _size = functools.lru_cache(4096)(write_uvarint)
+
+
+class Columns(NamedTuple):
+    """The arguments of `encode_columns`."""
+
+    sequences: Sequence[int]
+    times: Sequence[int]
+    subjects: Sequence[bytes]
+    headers: Sequence[bytes]
+    payloads: Sequence[bytes]
+
+    @property
+    def size(self) -> int:
+        """The bytes of all headers and payloads."""
+        return sum(map(len, self.headers)) + sum(map(len, self.payloads))
 
 
 def encode_messages(messages: Sequence[Message]) -> Iterable[bytes]:
