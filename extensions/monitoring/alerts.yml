@@ -77,6 +77,14 @@ groups:
           summary: "The last run of {{ $labels.runbook }} for {{ $labels.place }} failed"
           description: "Read the report on the backup host for the cause and the next steps."
 
+      - alert: NatsopsRepeatedFullBackups
+        expr: natsops_archive_fallbacks > 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "The continuous backup of {{ $labels.stream }} in account {{ $labels.account }} takes full backups"
+          description: "Its incremental backups fail. The warnings in the report of the archive runbook name the cause."
+
       - alert: NatsopsMetricsMissing
         expr: absent(natsops_backup_last_success_timestamp_seconds)
         for: 1h

@@ -43,6 +43,7 @@ def figures(now: float, *, backup: float = 1, check: float = 1, drill: float = 1
         found.append(Sample("site_mirror_proven", stream, float(more["mirror"])))
         if more["mirror"]:
             found.append(Sample("site_recovery_point_timestamp_seconds", stream, now - more["lag"]))
+    found.append(Sample("archive_fallbacks", {**APP, "stream": "S"}, more.get("fallbacks", 1)))
     run = {"runbook": "backup", **PLACE}
     return [*found, Sample("runbook_last_run_success", run, float(not more.get("failed")))]
 
@@ -62,6 +63,7 @@ CASES: list[tuple[dict[str, Any], set[str], int]] = [
     ({"mirror": True, "lag": 5}, set(), 0),
     ({"mirror": True, "lag": 1000}, {"NatsopsSiteBehind"}, 0),
     ({"mirror": False}, {"NatsopsSiteNotProven"}, 0),
+    ({"fallbacks": 2}, {"NatsopsRepeatedFullBackups"}, 0),
 ]
 
 
