@@ -31,7 +31,7 @@ from .place import (
 )
 from .renewal import Renewing
 from .s3 import ENDPOINT_VARIABLES, PARALLEL, S3, addressing
-from .store import BRIEF, DOCUMENT, MIB, REPLACEMENT, RETRIES, Store, Stored
+from .store import BRIEF, DOCUMENT, MIB, NO_RANGES, REPLACEMENT, RETRIES, Store, Stored
 from .watchdog import Watchdog, watched
 
 try:
@@ -76,7 +76,7 @@ class CloudStore(Store):
         super().__init__(place)
         if place.scheme in ("s3", "gs"):
             self.conditional = None  # many products implement these APIs in part
-        self._brief, self.has_ranges = brief, True
+        self._brief, self.block_size = brief, 1
         self._s3: S3 | None = None
         self._clients = Renewing(functools.partial(self._connect, login))
         self._clients.get()
@@ -231,11 +231,11 @@ class CloudStore(Store):
     def _download(self, key: str, start: int, size: int) -> tuple[t.Any, int, int]:
         """A response that includes the byte `start`, the offset of its first byte, and up to where to use it."""
         options, end = self._options(key), min(start + _RANGE, size)
-        if self.has_ranges:
+        if self.block_size != NO_RANGES:
             with contextlib.suppress(UnsupportedError):
                 found = self._do(key, obstore.get, self._key(key), options={**options, "range": (start, end)})
                 return found, start, end
-            self.has_ranges = False  # rclone responds with 200, which the library rejects
+            self.block_size = NO_RANGES  # rclone responds with 200, which the library rejects
         return self._do(key, obstore.get, self._key(key), options=options, kind="download"), 0, size
 
     def list(self, prefix: str) -> t.Iterator[Stored]:

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import bisect
 import contextlib
 import dataclasses
 import datetime
+import functools
 import hashlib
 import json
 import re
@@ -63,6 +65,8 @@ _SPREAD = 5.0
 # No client names the content of an object with more characters.
 _NUID = 64
 _BATCH = 4 * MIB // CHUNK
+# Objects whose chunks are remembered.
+_LAYOUTS = 256
 
 
 class NatsStore(Store):
@@ -83,7 +87,8 @@ class NatsStore(Store):
             self._options = make_options({**login.nats, "ca_cert": login.ca_cert or None}, {})
         except NatsError as exc:
             raise explained_nats(exc, self.place) from None
-        self._chunk_size = CHUNK
+        self._chunk_size = self.block_size = CHUNK
+        self._layout = functools.lru_cache(_LAYOUTS)(self._read_layout)
         self._run(self._begin())
 
     async def _begin(self) -> None:
@@ -215,6 +220,30 @@ class NatsStore(Store):
             raise StoreError(
                 f"{self.place}: {key} is damaged: its content does not match its checksum.", error="backup_invalid"
             )
+
+    def part(self, key: str, span: range) -> t.Iterator[bytes]:
+        """The digest covers only an entire object, so the caller needs checksums of its own."""
+        if not span:
+            return
+        entry = self._there(key)
+        if entry.chunks == 1:
+            yield b"".join(self._content(entry))[span.start : span.stop]
+            return
+        offsets, sequences = self._layout(entry)
+        wanted = range(len(sequences))[bisect.bisect(offsets, span.start) - 1 : bisect.bisect_left(offsets, span.stop)]
+        for first in wanted[::_BATCH]:
+            batch = sequences[first : min(first + _BATCH, wanted.stop)]
+            for at, chunk in zip(offsets[first:], self._do(functools.partial(Bucket.chunks, sequences=batch))):
+                yield chunk[max(span.start - at, 0) : span.stop - at]
+
+    def _read_layout(self, entry: Entry) -> tuple[t.Sequence[int], t.Sequence[int]]:
+        """The offsets and sequences of an object's chunks."""
+        reader, offsets, sequences = Reader(content_subject(self.place.bucket, entry.nuid), bare=True), [0], []
+        while offsets[-1] < entry.size and (messages := self._do(lambda bucket: reader.next(bucket, _LISTED))):
+            for one in messages:
+                offsets.append(offsets[-1] + one.size)
+                sequences.append(one.sequence)
+        return offsets, sequences
 
     def _content(self, entry: Entry) -> t.Iterator[bytes]:
         subject, count = content_subject(self.place.bucket, entry.nuid), 0
@@ -352,6 +381,11 @@ class Bucket:
         message = await self.js.message(self.stream, last_of=subject)
         return message.data if message else b""
 
+    async def chunks(self, sequences: t.Iterable[int]) -> list[bytes]:
+        """The content of these messages; empty for a missing one."""
+        messages = await asyncio.gather(*(self.js.message(self.stream, one) for one in sequences))
+        return [one.data if one else b"" for one in messages]
+
     async def purge(self, subject: str) -> None:
         """Delete the messages of a subject."""
         await self.js.call(f"STREAM.PURGE.{self.stream}", {"filter": subject}, what=f"object store {self._name}")
@@ -375,22 +409,23 @@ class Read(t.NamedTuple):
     data: bytes
     sequence: int
     stored: datetime.datetime
+    size: int
 
     @classmethod
     def of(cls, message: StoredMessage) -> Read:
         """The same message."""
-        return cls(message.data, message.sequence, _moment(message.time))
+        return cls(message.data, message.sequence, _moment(message.time), len(message.data))
 
 
 class Reader:
     """Reads the messages of a subject in order, or those of a wildcard in any order.
 
     It uses a consumer if the account's tiers and limits allow one, and else asks for each message. Over another
-    connection, it goes on after the last one.
+    connection, it goes on after the last one. `bare`: only the sizes of the messages are needed.
     """
 
-    def __init__(self, subject: str) -> None:
-        self._subject = subject
+    def __init__(self, subject: str, *, bare: bool = False) -> None:
+        self._subject, self._bare = subject, bare
         self._after = 0
         self._bucket: Bucket | None = None
         self._consumer = ""
@@ -439,7 +474,11 @@ class Reader:
         except BaseException:
             self._bucket = None
             raise
-        return [Read(one.data, one.metadata.sequence.stream, one.metadata.timestamp) for one in found]
+        sizes = (int(one.headers["Nats-Msg-Size"]) if self._bare else len(one.data) for one in found)
+        return [
+            Read(one.data, one.metadata.sequence.stream, one.metadata.timestamp, size)
+            for one, size in zip(found, sizes)
+        ]
 
     async def _begin(self, bucket: Bucket) -> None:
         if bucket.js.linked:
@@ -454,6 +493,7 @@ class Reader:
             "inactive_threshold": 60 * _NANOSECONDS,
             "mem_storage": True,
             "num_replicas": 1,
+            "headers_only": self._bare,
         }
         self._consumer = (await bucket.js.create_consumer(bucket.stream, config)).name
         self._bucket = bucket
@@ -493,7 +533,7 @@ class Reader:
 def entries(messages: t.Iterable[Read]) -> t.Iterator[Entry]:
     """The objects that messages describe, without deleted ones."""
     for message in messages:
-        found = _entry(*message)
+        found = _entry(message.data, message.sequence, message.stored)
         if found is not None:
             yield found
 

@@ -17,6 +17,8 @@ from .._base.directories import temporary_directory
 from .place import MissingObjectError, Place, StoreError, TransientError, UnsupportedError, ignoring
 
 MIB = 1 << 20
+#: The `block_size` of a store without range requests.
+NO_RANGES = 1 << 62
 DOCUMENT = 256 * MIB
 #: Ends the name of an object that is about to replace an archived one.
 REPLACEMENT = ".new"
@@ -51,8 +53,8 @@ class Store(abc.ABC):
         #: Whether the store enforces conditional writes; `None` if unknown. If not, two concurrent calls of `create`
         #: can both succeed, so the caller needs a lock.
         self.conditional: bool | None = True
-        #: Whether `part` downloads only what it returns.
-        self.has_ranges = False
+        #: `part` downloads blocks of about this size, or entire objects.
+        self.block_size = NO_RANGES
 
     @abc.abstractmethod
     def put(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:

@@ -22,6 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remo
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.join import count_to_join
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.link import LinkedHash, link
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import NO_RANGES
 
 from .test_journal import History, Memory, history, new_keys, short  # noqa: F401 - fixtures
 from .test_journal_damage import Locks
@@ -76,7 +77,7 @@ def test_a_store_without_ranges_sends_each_pack_once(history):
     writer, store = history.writer(), Memory(history.objects)
     for _interval in range(3):
         history.interval(writer, "AB", size=300_000)
-    store.has_ranges = False
+    store.block_size = NO_RANGES
     assert len(downloads(history, "AB", store)) == 3
 
 

@@ -70,7 +70,7 @@ class Memory(Store):
     def __init__(self, objects):
         super().__init__(parse_place("s3://bucket"))
         self.objects, self.log, self.fault = objects, [], None
-        self.has_ranges = True
+        self.block_size = 1
 
     def put(self, key, chunks, _size):
         content, fails, arrives = b"".join(chunks), False, True

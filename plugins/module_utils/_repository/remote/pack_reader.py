@@ -62,7 +62,7 @@ class PackReader:
     def _open(self, key: str, size: int) -> _Opened:
         store, spool, where = self._store, self._spool, f"{self._store.place}: {key}"
         first = size if self._wanted is None and size <= _SMALL else min(size, FIRST_READ)
-        cached = range(first if store.has_ranges else size)
+        cached = range(min(size, max(first, store.block_size)))
         held = spool.fill(len(cached), store.part(key, cached))
         end = table_end(b"".join(spool.read(held[:FIRST_READ])), where)
         head = b"".join((*spool.read(held[:end]), *store.part(key, range(cached.stop, min(end, size)))))
@@ -71,9 +71,9 @@ class PackReader:
         if not extents or extents[-1].span.stop != size:
             raise damaged(where)
         wanted = (one.span for one in extents if self._wanted is None or one.member in self._wanted)
-        small = [span for span in wanted if len(span) <= _SMALL]
+        small = [span for span in wanted if len(span) <= max(_SMALL, 4 * store.block_size)]
         ahead = range(small[0].start, small[-1].stop) if small else range(0)
-        if ahead.stop > cached.stop and 2 * len(ahead) <= 3 * sum(map(len, small)):
+        if ahead.stop > cached.stop and 2 * len(ahead) <= 3 * sum(len(span) + store.block_size for span in small):
             known = list(spool.read(held[small[0].start :]))
             rest = store.part(key, range(max(ahead.start, cached.stop), ahead.stop))
             cached, held = ahead, spool.fill(len(ahead), itertools.chain(known, rest))
