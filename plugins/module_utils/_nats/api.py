@@ -223,7 +223,9 @@ class JetStream:
         payload = b"" if request is None else json.dumps(request).encode()
         again = None
         if _READS.fullmatch(subject):
-            again = LIST_TIMEOUT if "LIST" in subject.split(".")[:2] else _ASK_AGAIN
+            again = (
+                LIST_TIMEOUT if "LIST" in subject.split(".")[:2] or "subjects_filter" in (request or ()) else _ASK_AGAIN
+            )
         elif subject.startswith("STREAM."):
             self.link.forget()
         try:

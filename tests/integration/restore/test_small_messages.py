@@ -4,8 +4,10 @@
 
 """Backups that are large enough for the compiled kernels, and for many batches. A plain client reads the results."""
 
+import asyncio
 import contextlib
 import dataclasses
+import json
 import random
 
 import pytest
@@ -141,3 +143,35 @@ def test_a_drill_names_a_difference_at_the_start_of_a_long_stream(server, tmp_pa
     with contextlib.closing(Wire(server.port, login["user"], login["password"])) as wire:
         reading = read_and_compare(backup, backup.data, Readback(wire), info, lambda: False)
     assert (reading.messages, reading.differences) == (KEYS - 1, ("message 5: not restored",))
+
+
+def test_a_lost_key_is_merged_into_a_busy_aged_bucket(server, tmp_path):
+    """It has over two million interior deletes, and its heartbeats never pause for a scan."""
+    oracle.ask(server, f"STREAM.CREATE.{NAME}", BUCKET)
+    put(server, range(KEYS))
+    bulk.publish(server, ["$KV.users.beat"] * 2_000_100)
+    path, before = backed_up(server, NAME, tmp_path / "backup"), oracle.dump(server, NAME)
+    oracle.ask(server, f"STREAM.PURGE.{NAME}", {"filter": before[7].subject})
+    options = {
+        **server.connection(),
+        "path": str(path),
+        "on_conflict": "merge",
+        "safety_path": str(tmp_path / "safety"),
+    }
+
+    async def merge():
+        client = await oracle.connect(server)
+        requests = await client.subscribe(f"$JS.API.STREAM.INFO.{NAME}")
+        merging = asyncio.ensure_future(asyncio.to_thread(works, "jetstream_stream_restore", options))
+        while not merging.done():
+            await client.publish("$KV.users.beat", b"x")
+            await asyncio.sleep(0.01)
+        bodies = [json.loads((await requests.next_msg()).data or "{}") for _one in range(requests.pending_msgs)]
+        await client.close()
+        await merging
+        return {one.get("subjects_filter") for one in bodies}
+
+    filters = asyncio.run(merge())
+    assert oracle.dump(server, NAME)[:-1] == before[:-1]
+    assert before[7].subject in filters
+    assert ">" not in filters

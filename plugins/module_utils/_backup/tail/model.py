@@ -104,7 +104,8 @@ class Limits:
     - `moments`: how often to try another moment, if messages of the last one were deleted too early.
     - `patience`: seconds in which more moments than that are tried.
     - `stall`: seconds without anything new.
-    - `singly`: if the server refuses a consumer, ask for each message. Otherwise a snapshot is cheaper.
+    - `singly`: if the server refuses a consumer, ask for each message; and scan a stream of any size. Otherwise a
+      snapshot is cheaper.
     """
 
     gone: int = 6_000_000

@@ -102,6 +102,17 @@ async def read_tail(
     raise AssertionError("the last reader is always usable")
 
 
+async def current_head(js: JetStream, info: StreamInfo, *, may_list: bool) -> Head | None:
+    """A stream and its deleted sequences at one moment, as a backup finds them; `None` if that fails."""
+    limits = Limits(gone=Limits.gone if may_list else 0, singly=True)
+    try:
+        return await read_tail(
+            js, info, Before(info.created, info.state), lambda _new: None, consumers=False, limits=limits
+        )
+    except TailError:
+        return None
+
+
 def _tracked(
     js: JetStream, info: StreamInfo, before: Before, limits: Limits, index: MessageIndex | None, sink: Sink
 ) -> tuple[Tracker | None, Sink]:

@@ -28,8 +28,6 @@ Meanwhile = t.Optional[t.Callable[[], t.Awaitable[None]]]
 LONG_LIST = 4 << 20
 # A shorter list is parsed without a thread.
 _SHORT_LIST = 1 << 18
-# `quiet_moment` requests at most so many messages individually.
-_MOST_SINGLE = 1000
 
 
 def list_size(info: StreamInfo) -> int:
@@ -122,13 +120,3 @@ async def probe(js: JetStream, info: StreamInfo, wanted: Ranges, found: Found | 
     async for messages in request_messages(js, info, wanted, payload=False):
         gaps.take(*messages)
     return wanted.common(gaps.finish())
-
-
-async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamInfo, Ranges] | None:
-    """Return the stream and what is deleted in it. `None` if something was deleted while it was read."""
-    info = await js.stream_info(name)
-    whole, messages = Ranges.span(max(info.state.first_seq, 1), info.last_seq), info.state.messages
-    gone = await scan(js, info, whole, stall) if whole else whole
-    if gone is None and messages <= _MOST_SINGLE:
-        gone = await probe(js, info, whole)
-    return (info, gone) if gone is not None and whole.count - gone.count == messages else None

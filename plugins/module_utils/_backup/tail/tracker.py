@@ -326,7 +326,8 @@ class Tracker:
         self._spent += 0 if builds and self._keeps_index else cost
         self._scans += part.first == self._first
         wasteful = self._can_list() and self._spent > _CHEAP + _SCAN_SHARE * info.state.num_deleted
-        if self._scans > (_SMALL_PASSES if self._small else _PASSES) or cost > _MOST_COST or wasteful:
+        too_long = cost > _MOST_COST and not (self._limits.singly and self._consumes)
+        if self._scans > (_SMALL_PASSES if self._small else _PASSES) or too_long or wasteful:
             return False
 
         def found(messages: t.Sequence[Message]) -> None:

@@ -33,6 +33,8 @@ from .stored import Stop, Stored
 
 # How many subjects to ask for at once, and to remember.
 _AT_ONCE, _MOST_KNOWN = 64, 100_000
+# A request costs as much as so many listed subjects. For each page of that list, the server sorts all of them.
+_REQUEST_COST = 50
 Test = t.Callable[[Message], bool]
 Filter = t.Callable[[Batch], Batch]
 
@@ -312,11 +314,18 @@ class _Chooser:
     async def _live_subjects(self) -> collections.Counter[bytes]:
         """How many live messages each subject has. Those that no missing message has may be left out."""
         found, name, wanted = collections.Counter[bytes](), self._info.name, self._subjects
-        if self._question.held:
-            async for page in subject_pages(self._js, name, ">", f"stream {name}"):
+
+        async def count(subjects: str) -> None:
+            async for page in subject_pages(self._js, name, subjects, f"stream {name}"):
                 for subject, number in zip(map(_raw, page), page.values()):
                     if wanted is None or subject in wanted:
                         found[subject] = int(number)
+
+        filters = [">"]
+        if wanted is not None and len(wanted) * _REQUEST_COST < int(self._info.state.get("num_subjects") or 0):
+            filters = list(map(subject_text, wanted))
+        for at in range(0, len(filters) if self._question.held else 0, _AT_ONCE):
+            await asyncio.gather(*map(count, filters[at : at + _AT_ONCE]))
         return found
 
     def _add_subjects(self, counts: collections.Counter[bytes], missing: Ranges, stop: Stop) -> None:

@@ -19,7 +19,7 @@ from ..._base.text import count, is_or_are
 from ..._base.threads import in_thread
 from ..._base.times import format_ns, parse_ns
 from ..._nats.api import JetStream
-from ..._nats.errors import PermissionDeniedError, TooLargeError
+from ..._nats.errors import TooLargeError
 from ..._nats.model import StreamInfo, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.suspect import Suspicion
@@ -42,7 +42,6 @@ _BATCH = 8192
 _ENOUGH = 10_000
 # How many ranges of sequences a sentence names.
 _NAMED = 10
-_STALL = 30.0
 
 
 class Sequences:
@@ -110,13 +109,10 @@ async def live_sequences(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, R
     held = held_sequences(info.state)
     if held is not None:
         return info, held
-    from ..._backup.tail.scan import quiet_moment  # noqa: PLC0415  few runs need it, and it loads slowly
+    from ..._backup.tail.read import current_head  # noqa: PLC0415  few runs need it, and it loads slowly
 
-    try:
-        found = await quiet_moment(js, info.name, _STALL)
-    except (PermissionDeniedError, TooLargeError):
-        found = None
-    return (found[0], held_sequences(found[0].state, found[1])) if found else (info, None)
+    head = await current_head(js, info, may_list=Figures.of(info.state).holes > _MOST_DELETED)
+    return (head.info, held_sequences(head.info.state, head.gone)) if head else (info, None)
 
 
 async def compare_messages(js: JetStream, backup: Backup, info: StreamInfo, *, restored: bool) -> Compared:
