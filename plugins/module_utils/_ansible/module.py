@@ -44,7 +44,12 @@ _HIDDEN = ("password", "token", "user_jwt", "user_seed")
 #: A shorter run gets no hint about its speed. In seconds.
 _LONG = 10.0
 _FASTER = "google-crc32c"
-_GAINS = {_FASTER: "faster checksums", "numba": "faster verification and restores", "cramjam": "smaller backups"}
+_GAINS = {
+    _FASTER: "faster checksums",
+    "numba": "faster verification and restores",
+    "cramjam": "smaller backups",
+    "pyrage": "faster encryption",
+}
 _PLACE = "/opt/natsops"
 
 

@@ -23,6 +23,7 @@ import time
 import typing as t
 
 from .._base import programs
+from .._base.accelerators import missed
 from .._base.files import SECRET, decoded, read_text, unreadable
 from .._base.pem import blocks
 from .place import MissingStoreLibraryError, StoreError
@@ -36,6 +37,8 @@ _PROGRAM = "the age binary 1.3 or later, which is not installed on this host"
 #: A key is much smaller. So much fits into a pipe that nobody reads yet.
 MOST_KEY = 60_000
 _SECONDS = 60.0
+# Each frame of a pack starts a process. A thousand of them are worth a hint.
+_START_COST = 16 << 10
 try:
     import pyrage
 except ImportError:
@@ -323,6 +326,7 @@ def through_age(
 
     Raises AgeError, and StoreError if it makes no progress for a minute.
     """
+    missed["pyrage"] += 0 if pyrage else _START_COST
     pipes = [_filled(secret) for secret in secrets]
     try:
         process: t.Any = programs.start(

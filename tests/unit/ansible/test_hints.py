@@ -43,5 +43,5 @@ def test_only_a_long_run_without_the_library_gets_a_hint(monkeypatch: pytest.Mon
     monkeypatch.setattr(crc32c, "ENGINE", "python")
     assert module.slow_checksum_warning(1.0) == ""
     assert module.slow_checksum_warning(60.0) == Mentions("google-crc32c", sys.executable, "pip install")
-    accelerators.missed.update(cramjam=1 << 30, numba=1 << 30)
-    assert module.slow_checksum_warning(60.0) == Mentions("cramjam", "numba", "pip install")
+    accelerators.missed.update(cramjam=1 << 30, numba=1 << 30, pyrage=1 << 30)
+    assert module.slow_checksum_warning(60.0) == Mentions("cramjam", "numba", "pyrage", "pip install")
