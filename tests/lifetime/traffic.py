@@ -35,7 +35,7 @@ SETUPS = {
     "nightly-copy": (True, False),
 }
 DAYS, EVENTS = 30, 500_000
-#: All uploads, as a multiple of the stream's initial size.
+#: All uploads, as a multiple of the first backup, which is the compressed stream.
 GOAL = 2.5
 _INTERVALS = 5
 
@@ -147,8 +147,8 @@ def month(setup: str, home: Path, report: Report, stack: contextlib.ExitStack) -
         f" {daily:,.0f} a day (sizing: up to {estimate:,.0f}); stored {stored:,};"
         f" a restore downloads {restored['downloaded']:,} in {restored['requests']:,} requests"
     )
-    if site.uploaded > GOAL * size:
-        report.add([Finding("uploads", f"more than {GOAL} times the stream")])
+    if site.uploaded > GOAL * first:
+        report.add([Finding("uploads", f"more than {GOAL} times the first backup")])
     if daily > estimate:
         report.add([Finding("sizing", "the uploads exceed the calculator's estimate")])
 

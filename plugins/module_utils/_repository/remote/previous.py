@@ -29,8 +29,9 @@ from .pack_reader import FIRST_READ
 # Each set lists its shared packs, and object lock needs a request for each.
 _MOST_PACKS = 40_000
 # A run begins a new file if the last one has this share of all increments. So their number grows with the logarithm of
-# their size. Finished files are verified once for all sets, and stay usable if a later one is damaged.
-_LAST_SHARE = 0.25
+# their size. Finished files are verified once for all sets, and stay usable if a later one is damaged. But each
+# journal entry lists them all.
+_LAST_SHARE = 0.4
 
 
 class StoredBackups(PreviousBackups):
