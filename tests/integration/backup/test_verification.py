@@ -149,14 +149,15 @@ def large(tmp_path_factory):
     return root
 
 
-def test_through_ansible_with_worker_processes(large):
+def test_through_ansible_with_worker_processes(large, tmp_path):
     """Where the module runs from the archive that Ansible makes of it."""
-    played = play([{"natsops.jetstream.jetstream_backup_info": {"path": str(large), "verify": "full"}}])
-    (result,) = played.results
-    assert result["valid"], result
-    assert result["checked"] == 2
+    # V2 comes first, because it would use kernels that are cached.
+    paths = [str(large / version) for version in ("2.15.3", "2.14.10")]
+    tasks = [{"natsops.jetstream.jetstream_backup_info": {"path": path, "verify": "full"}} for path in paths]
+    results = play(tasks, env={"NATSOPS_CACHE_PATH": str(tmp_path / "cache")}).results
+    assert [(one["valid"], one["checked"]) for one in results] == [(True, 1)] * 2, results
     python = "python, 2 processes" if len(os.sched_getaffinity(0)) == 2 else "python"
-    for found in result["backups"]:
+    for (found,) in (one["backups"] for one in results):
         # The checksums of a V1 archive of this size are worth compiling.
         assert found["engine"].startswith("numba" if found["format"] == "V1" else python)
         assert (found["content"]["messages"], found["content"]["subjects"]) == (9000, 7)
