@@ -94,3 +94,16 @@ def test_a_rollback_that_cannot_be_recorded(make_server: MakeServer, tmp_path: P
 def test_a_damaged_message_is_named(make_server, tmp_path):
     result, before, after = restored_with_a_damaged_record(make_server, tmp_path)
     assert set(after) <= set(before) or result["warning_details"]
+
+
+@pytest.mark.slow
+@pytest.mark.xfail(
+    strict=True,
+    raises=AssertionError,
+    reason="If a V1 snapshot overlapped a purge, its restore can return an evicted message and then fail.",
+)
+def test_a_stream_that_was_trimmed_during_its_snapshot(make_server):
+    """`test_stream_in_motion` took this backup. The restored stream starts one message too early."""
+    server = make_server(version="2.12.15")
+    rounds.restore_stream(server, Path(__file__).parent / "cases" / "trimmed-during-snapshot")
+    assert oracle.stream_info(server, "MOVING")["state"]["first_seq"] >= 832
