@@ -28,7 +28,7 @@ from .journal import ID
 
 FOLDER = rf"journal/{ID}/data/[0-9a-f]{{8}}"
 NAME = re.compile(r"(\d+)-(\d+)-[0-9a-f]{8}((?:\.[0-9a-f]{8}\.age)?)")
-_IN_MEMORY = 8 * MIB
+_IN_MEMORY = 2 * MIB
 # A rekey writes several packs at once.
 _DISORDER = datetime.timedelta(minutes=1)
 
