@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.jetstream
 
 from integration import rounds
 from integration.site import mirror_kit
-from servers import oracle
+from servers import bulk, oracle
 from servers.ansible import run_module
 from servers.liar import Liar
 from servers.sites import Sites
@@ -192,6 +192,25 @@ def test_increments_and_their_restore(sites, tmp_path, config, size, new):
         restored = run_module("jetstream_stream_restore", {**far(sites), "path": str(tmp_path / "S")})
         assert restored.get("status") == expected, restored
     assert oracle.compare(before, oracle.fetch(sites.origin, "S")) == []
+
+
+@pytest.mark.slow
+def test_an_aged_bucket(sites, tmp_path):
+    """Its list of deleted sequences exceeds the leafnode's max_payload."""
+    stream(sites, "S", *[10] * 3000, max_msgs_per_subject=1, allow_direct=True)
+    bulk.publish(sites.origin, ["S.beat"] * 45_000)
+    own = {**far(sites), "path": str(tmp_path / "S")}
+    for key, new in ((7, None), (8, 2), (9, 2)):
+        bulk.publish(sites.origin, ["S.beat", f"S.{key}00"])
+        oracle.ask(sites.origin, "STREAM.PURGE.S", {"filter": f"S.{key}"})
+        done = run_module("jetstream_stream_backup", {**own, "stream": "S", "mode": "incremental"})
+        assert (done.get("status"), done.get("new_messages")) == ("transferred", new), done
+    before = oracle.dump(sites.origin, "S")
+    rounds.delete_all(sites.origin)
+    for expected in ("created", "unchanged"):
+        restored = run_module("jetstream_stream_restore", own)
+        assert (restored.get("status"), restored.get("warning_kinds")) == (expected, []), restored
+    assert oracle.dump(sites.origin, "S") == before
 
 
 def test_a_restore_compares_large_messages_and_goes_on_without_those_of_a_queue(sites, tmp_path):
