@@ -32,6 +32,10 @@ class ContinuityError(TailError):
     """Nothing proves that the stream continues its last backup."""
 
 
+class InexactError(TailError):
+    """The stream changes too fast, is too large, or contradicts itself, so no exact moment was found."""
+
+
 class CostError(TailError):
     """The tail could be read, but a snapshot is cheaper."""
 

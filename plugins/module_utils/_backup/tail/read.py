@@ -20,7 +20,7 @@ from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import COARSE_NS
 from ..._snapshot.v2.reader import Message
 from .index import MessageIndex
-from .model import Before, ContinuityError, DeniedError, Head, Limits, Sink, TailError
+from .model import Before, ContinuityError, DeniedError, Head, InexactError, Limits, Sink, TailError
 from .pool import ReaderPool
 from .readers import OTHER, BatchReader, Intake, PushReader, SingleReader, UnusableError
 from .scan import listed_moment
@@ -103,14 +103,19 @@ async def read_tail(
 
 
 async def current_head(js: JetStream, info: StreamInfo, *, may_list: bool) -> Head | None:
-    """A stream and its deleted sequences at one moment, as a backup finds them; `None` if that fails."""
+    """A stream and its deleted sequences at one moment, as a backup finds them. Raises NatsError and TailError.
+
+    Returns `None` if the stream's size or load, or the user's permissions, prevent that.
+    """
     limits = Limits(gone=Limits.gone if may_list else 0, singly=True)
     try:
         return await read_tail(
             js, info, Before(info.created, info.state), lambda _new: None, consumers=False, limits=limits
         )
-    except TailError:
-        return None
+    except TailError as exc:
+        if isinstance(exc, (InexactError, DeniedError)) or isinstance(exc.__cause__, TooLargeError):
+            return None
+        raise (exc.__cause__ or exc) from None
 
 
 def _tracked(
@@ -230,7 +235,7 @@ async def _read(
         check_deleted(head, before)
         if await _unchanged(js, head, intake):
             return head
-    raise TailError(info.name, "messages are being deleted faster than they can be read.")
+    raise InexactError(info.name, "messages are being deleted faster than they can be read.")
 
 
 async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
@@ -262,7 +267,7 @@ async def take_head(js: JetStream, info: StreamInfo, observe: Observe, *, consum
         info, gone = await observe(info)
         if listing is None or len(listing.names) == info.state.consumer_count:
             return Head(info, gone, _time_of(info), listing)
-    raise TailError(name, "consumers are being created and deleted too often to list them consistently.")
+    raise InexactError(name, "consumers are being created and deleted too often to list them consistently.")
 
 
 def _time_of(info: StreamInfo) -> int:

@@ -29,7 +29,7 @@ from ..._nats.errors import NO_CONSUMER, ApiError, NatsError, PermissionDeniedEr
 from ..._nats.model import Json, StoredMessage, StreamInfo
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.v2.reader import Message, subject_text
-from .model import Before, ContinuityError, CostError, Head, Sink, TailError
+from .model import Before, ContinuityError, CostError, Head, InexactError, Sink, TailError
 
 # Bytes that may wait here. What comes beyond them is read again later.
 _MOST_WAITING = 8 << 20
@@ -493,7 +493,7 @@ class SingleReader:
         live = Ranges(((first, sequence),) if first <= sequence else ()).without(head.gone)
         count = live.count
         if count > max(_MOST, _SMALL_SHARE * head.info.state.messages):
-            raise TailError(
+            raise InexactError(
                 self._info.name,
                 f"there are too many new messages ({count:,}) to read individually, and no consumer can read them.",
             )

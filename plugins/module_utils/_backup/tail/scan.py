@@ -14,10 +14,10 @@ from array import array
 from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.deleted import list_deleted
-from ..._nats.model import StreamInfo, is_queue
+from ..._nats.model import StreamInfo
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.v2.reader import Message
-from .model import TailError
+from .model import InexactError
 from .readers import read_pushed, request_messages
 
 #: Gets the messages that a scan finds, in order. Their payloads may be missing.
@@ -52,7 +52,7 @@ async def listed_moment(js: JetStream, info: StreamInfo, meanwhile: Meanwhile) -
     gone = (Ranges.of(sequences) if short else await in_thread(lambda _stop: Ranges.of(sequences))).between(first, last)
     present = max(last - first + 1, 0) - gone.count
     if present != messages:
-        raise TailError(
+        raise InexactError(
             info.name,
             f"the server reports a message count of {messages:,}, but its list of deleted sequences implies "
             f"{present:,}.",
@@ -98,17 +98,12 @@ class Gaps:
         return Ranges.of_ends(self._firsts, self._lasts)
 
 
-def allows_consumer(js: JetStream, info: StreamInfo) -> bool:
-    """Whether a consumer can read the stream without changing it."""
-    return not (is_queue(info.config) or js.imported)
-
-
 async def scan(
     js: JetStream, info: StreamInfo, part: Ranges, stall: float, found: Found | None = None
 ) -> Ranges | None:
     """Read the headers of one range with a consumer, and return its deleted sequences. `None` if there can be none."""
     gaps = Gaps(part.first, part.last, found)
-    pushed = allows_consumer(js, info) and await read_pushed(js, info, gaps, stall, bare=True, until=part.last)
+    pushed = await read_pushed(js, info, gaps, stall, bare=True, until=part.last)
     return gaps.finish() if pushed else None
 
 
