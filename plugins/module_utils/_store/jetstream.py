@@ -243,6 +243,10 @@ class NatsStore(Store):
             for one in messages:
                 offsets.append(offsets[-1] + one.size)
                 sequences.append(one.sequence)
+            # Without a consumer, each chunk must be downloaded to find it, unless the rest is consecutive.
+            rest = range(sequences[-1] + 1, entry.sequence)
+            if len(sequences) + len(rest) == entry.chunks and _OWN_CONTENT.search(f".{entry.nuid}"):
+                return range(0, entry.size, offsets[1]), [*sequences, *rest]  # `_write` uses one chunk size
         return offsets, sequences
 
     def _content(self, entry: Entry) -> t.Iterator[bytes]:

@@ -17,9 +17,15 @@ pytestmark = pytest.mark.slow
 STREAMS = {"A": 1, "B": 6, "C": 50, "D": 150}
 
 
-def test_each_stream_of_a_shared_pack(make_server):
+@pytest.mark.parametrize("consumers", [True, False])
+def test_each_stream_of_a_shared_pack(make_server, consumers):
     server, rng = make_server(), random.Random(1)
     with NatsBucket() as bucket:
+        if not consumers:
+            config = oracle.stream_info(bucket.server, "OBJ_backups")["config"]
+            rounds.delete_all(bucket.server)
+            oracle.ask(bucket.server, "STREAM.CREATE.OBJ_backups", {**config, "max_consumers": 1})
+            rounds.create_consumers(bucket.server, "OBJ_backups", ["other"])
         where = {"path": f"{bucket.address}/APP", "store": bucket.options}
         for name in STREAMS:
             rounds.create_stream(server, name)
