@@ -90,6 +90,9 @@ def write() -> None:
 
 
 if __name__ == "__main__":
+    # A reader that was delayed sends one more request, which would make the counts depend on the machine's load.
+    readers = "ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.readers"
+    importlib.import_module(readers).MOMENT = float("inf")
     for title, (owner, names) in UNHEARD.items():
         for one in names.split():
             setattr(owner, one, counted(title, getattr(owner, one)))
