@@ -23,7 +23,7 @@ from pathlib import Path
 
 #: Seconds after which a request counts as one that nobody answers, and after which a module hangs.
 _PATIENCE, _LONGEST = 1.0, 600.0
-_PONG = b"(pong)"
+_PONG, _DELIVERY = b"(pong)", b"(delivery)"
 _ACTIVITY = re.compile(r"^(?:State|voluntary_ctxt_switches):\s+(\w+)", re.MULTILINE)
 
 
@@ -121,6 +121,12 @@ class Link:
             self._answered |= bool(subject)
             if self._open[subject]:
                 self._open[subject] -= 1
+            # A backup consumer's deliveries belong to the response that creates it, and can overtake it.
+            if words[-1].startswith(b"$JS.ACK."):
+                self._open[_DELIVERY] -= 1
+            elif b"consumer_create_response" in payload and b'"direct":true' in payload:
+                consumer = json.loads(payload)
+                self._open[_DELIVERY] += consumer["num_pending"] + consumer["delivered"]["consumer_seq"]
             if not payload:
                 self._snapshots.discard(subject)
 
