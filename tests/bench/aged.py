@@ -16,6 +16,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 from bench.measuring import Bench, Figure, Row, measure_module, rounds
 from servers import Options, Server, bulk, oracle
@@ -91,10 +92,13 @@ def counts(server: Server, path: str, count: Callable[..., None]) -> None:
     """For `bench.counts`: with the cache, an incremental backup neither lists nor scans the bucket."""
     fill(server, 3000, 45_000, 100)
     options = {**server.connection(), "stream": "KV_B", "path": path, "mode": "incremental"}
-    for run in range(2):
-        measure_module("stream_backup", options, Path(f"{path}.result"))
-        bulk.publish(server, (f"$KV.B.k{key}" for key in range(1 + run, 3000, 30)))
-    count("aged bucket, 100 keys overwritten", "stream_backup", **options)
+    # Eviction looks at each cache file, including those of earlier benchmarks.
+    with mock.patch.dict(os.environ, NATSOPS_CACHE_PATH=f"{path}.cache"):
+        # With equal sizes, a few bytes would decide whether the two increments are joined.
+        for keys in (range(1, 3000, 60), range(2, 3000, 30)):
+            measure_module("stream_backup", options, Path(f"{path}.result"))
+            bulk.publish(server, (f"$KV.B.k{key}" for key in keys))
+        count("aged bucket, 100 keys overwritten", "stream_backup", **options)
 
 
 def _stored(s3: ObjectStore) -> int:
