@@ -14,7 +14,7 @@ from array import array
 from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.deleted import list_deleted
-from ..._nats.model import StreamInfo
+from ..._nats.model import StreamInfo, is_queue
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.v2.reader import Message
 from .model import InexactError
@@ -98,12 +98,18 @@ class Gaps:
         return Ranges.of_ends(self._firsts, self._lasts)
 
 
+def allows_consumer(js: JetStream, info: StreamInfo) -> bool:
+    """Whether a consumer can read the stream without changing it."""
+    return not (is_queue(info.config) or js.imported)
+
+
 async def scan(
     js: JetStream, info: StreamInfo, part: Ranges, stall: float, found: Found | None = None
 ) -> Ranges | None:
     """Read the headers of one range with a consumer, and return its deleted sequences. `None` if there can be none."""
     gaps = Gaps(part.first, part.last, found)
-    pushed = await read_pushed(js, info, gaps, stall, bare=True, until=part.last)
+    # The retention policy can have changed since the tracker checked it.
+    pushed = allows_consumer(js, info) and await read_pushed(js, info, gaps, stall, bare=True, until=part.last)
     return gaps.finish() if pushed else None
 
 

@@ -30,7 +30,7 @@ from ..._snapshot.removal import SUBJECT, Rules
 from ..._snapshot.v2.reader import Message
 from .index import MOST_ENTRIES, MessageIndex, keys_of
 from .model import Before, InexactError, Limits
-from .scan import LONG_LIST, Gaps, Meanwhile, list_size, listed_moment, probe, scan
+from .scan import LONG_LIST, Gaps, Meanwhile, allows_consumer, list_size, listed_moment, probe, scan
 
 # Deleted sequences that are listed each time: always, for each message, and at most.
 _FEW, _TIMES, _MANY = 10_000, 10, 300_000
@@ -125,7 +125,7 @@ class Tracker:
         self._js, self._info, self._before, self._limits, self._index = js, info, before, limits, index
         self._rules = rules = Rules.of(info.config)
         self._committed = (before.gone or Ranges()).between(self._first, before.last)
-        self._consumes = not (is_queue(info.config) or js.imported)  # a consumer would change a queue
+        self._consumes = allows_consumer(js, info)
         self._small = self._cost(info.state.messages) <= _CHEAP
         self._deleted = _Deleted(Ranges() if self._small else self._committed)
         self._indexes = bool(rules.max_msgs_per_subject or rules.rollups or rules.ttl)
