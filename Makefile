@@ -57,12 +57,11 @@ integration: venv ## the integration tests, against real servers (NATSOPS_TEST_V
 molecule: venv ## the molecule scenarios, one per runbook (MOLECULE_ARGS selects some)
 	@$(RUN) -m tools.molecule $(MOLECULE_ARGS)
 
-generate: venv ## regenerate the role READMEs, the AWX content, the field tables and the package diagram
+generate: venv ## regenerate the role READMEs, the AWX content and the package diagram
 	@$(RUN) -m tools.role_readmes
 	@$(RUN) -m tools.awx.content
 	@$(RUN) -m tools.awx.page
 	@$(RUN) -c 'from tools import checkout; checkout.link_collection()'
-	@PYTHONPATH=tests:.cache/collections $(VENV)/bin/python -m tools.state_fields
 	@$(RUN) -m tools.architecture
 
 docs: venv ## build the documentation site in .cache/site/html, and check its links

@@ -104,6 +104,8 @@ options:
       - Connection timeout for each server in O(servers), in seconds.
       - If the servers refuse or immediately close connections, the module retries for this long. This applies at
         startup and after every lost connection. The module resumes its work once it has reconnected.
+      - After a lost connection, the module also tries the advertised servers, resends idempotent requests, and restarts
+        a transfer at most twice. Before it repeats a deletion, move or removal, it checks whether that took effect.
     type: float
     default: 5.0
   request_timeout:

@@ -298,7 +298,89 @@ backups:
     problems:
       description:
         - Problems found. Each has a stable C(id), its location in C(place), a C(message) and a C(severity)
-          (V(error) or V(warning)). C(meaning) describes the impact on a restore.
+          (V(error) or V(warning)). C(meaning) describes the impact on a restore. The IDs and their meanings follow.
+        - V(archive_empty) - The snapshot file is empty, so nothing can be restored.
+        - V(archive_too_large) - Reading the file would exceed the memory or time limits for a genuine snapshot of
+          this stream.
+        - V(backup_json_invalid) - The restore request is built from this file, so nothing can be restored without it.
+        - V(backup_json_missing) - The backup is missing or incomplete, so nothing can be restored.
+        - V(bytes_differ) - The total message size differs from the recorded size. Some messages may differ from the
+          originals.
+        - V(chain_incomplete) - An incremental backup is incomplete. Use an earlier recovery point.
+        - V(chain_lost) - None of these incremental backups can be restored. Use a backup set with an older full
+          backup.
+        - V(config_differs) - The snapshot was taken with a different configuration from the one that would be
+          restored.
+        - V(consumer_ahead) - The consumer position is past the last sequence, so it delivers nothing until the stream
+          catches up.
+        - V(consumer_filter_differs) - The consumer filter matches no stream subject, so the consumer will deliver
+          nothing.
+        - V(consumer_invalid) - The consumer configuration or state is unreadable, so the consumer is restored
+          incorrectly or not at all.
+        - V(consumer_name_unsafe) - The server cannot restore a consumer with a path separator in its name, so the
+          restore fails.
+        - V(consumers_extra) - The snapshot contains more consumers than backup.json declares. All of them are
+          restored.
+        - V(consumers_missing) - The missing consumers are not restored. Work queue and interest streams also lose
+          their messages.
+        - V(damage_known) - An earlier full verification found damage, and the files have not changed since. Do not
+          rely on this backup.
+        - V(data_ambiguous) - Only one of the two snapshot files belongs to this backup. Remove the other one.
+        - V(data_missing) - The stream data is missing, so nothing can be restored.
+        - V(digest_differs) - The file was damaged or replaced after the backup.
+        - V(empty_directory) - The directory is empty. The nats CLI leaves empty directories for memory streams.
+        - V(errors_txt) - The server recorded a read error in the snapshot, so messages are missing.
+        - V(manifest_invalid) - The manifest is damaged, so the other files cannot be verified.
+        - V(manifest_unknown) - A newer version of this collection wrote the manifest. Upgrade the collection.
+        - V(meta_invalid) - The stream configuration in the snapshot is unreadable, so the restore fails.
+        - V(not_an_archive) - The file is not a stream snapshot, and no server can read it.
+        - V(s2_block_invalid) - The server cannot decode the damaged block, so the restore fails partway.
+        - V(s2_checksum) - The server rejects the damaged block, so the restore fails partway.
+        - V(s2_frame_invalid) - The restore fails at the invalid frame. On nats-server 2.15, it leaves a partial
+          stream.
+        - V(s2_truncated) - The file is truncated, so the restore fails or is incomplete.
+        - V(state_differs) - The snapshot file does not match backup.json, so the wrong data would be restored.
+        - V(state_unreadable) - The stream state in the snapshot is unreadable. The server rebuilds it from the
+          messages.
+        - V(stream_differs) - The snapshot file belongs to another stream.
+        - V(subject_differs) - The data belongs to another stream, or the stream subjects were changed later.
+        - V(suspect) - The backup is missing messages that the stream should contain. Keep the earlier backups.
+        - V(tail_invalid) - The damaged incremental backup and all later ones in the chain cannot be restored.
+        - V(tar_end_missing) - The file is truncated between two tar members. The server would restore it as if it
+          were complete.
+        - V(tar_header_invalid) - The server stops at this tar member, so the restore fails.
+        - V(tar_member_duplicate) - Two tar members overwrite each other, so the restored stream would differ from the
+          original.
+        - V(tar_member_missing) - A required tar member is missing, so the restore fails or is incomplete.
+        - V(tar_member_order) - The tar members were reordered or come from another snapshot.
+        - V(tar_member_unknown) - No known server version writes this tar member. It is extracted to the stream
+          directory and ignored.
+        - V(tar_member_unsafe) - Extracting this tar member could write outside the stream directory. Do not restore
+          this backup.
+        - V(trailing_data) - The file has trailing data. It contains two snapshots or was partly overwritten.
+        - V(unreadable) - The file cannot be read.
+        - V(v1_checksum) - No server can read the damaged messages. An index rebuild also loses the messages after
+          them.
+        - V(v1_count_high) - The server did not record some deletions, so those messages reappear after a restore.
+        - V(v1_count_low) - The stream grew during the backup, so the newest messages appear only in the index.
+        - V(v1_messages_missing) - Messages listed in the snapshot index are missing from its blocks, and cannot be
+          restored.
+        - V(v1_record_invalid) - The server truncates the damaged message block, and loses the messages after the
+          damage.
+        - V(v1_sequence) - Blocks were reordered or come from another snapshot. The server drops out-of-order
+          messages.
+        - V(v2_consumer_invalid) - A 2.15 server rejects the consumer, so the restore fails and leaves a partial
+          stream.
+        - V(v2_count_high) - The snapshot contains more messages than it declares. All of them are restored.
+        - V(v2_count_low) - The snapshot contains fewer messages than it declares. Some expired, were deleted, or were
+          unreadable.
+        - V(v2_end_missing) - The snapshot is truncated before its end marker, so the restore fails and leaves a
+          partial stream.
+        - V(v2_end_unproven) - The end marker is present, but the last message is too large for a quick verification.
+        - V(v2_entry_invalid) - A 2.15 server stops at this entry, so the restore fails and leaves a partial stream.
+        - V(v2_order) - A 2.15 server rejects out-of-order entries, so the restore fails.
+        - V(v2_sequence) - A 2.15 server rejects out-of-order sequences, so the restore fails partway.
+        - V(v2_state_invalid) - A 2.15 server rejects the snapshot's state.json before it creates the stream.
       type: list
       elements: dict
     messages:

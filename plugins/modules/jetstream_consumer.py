@@ -19,6 +19,8 @@ description:
   - To change an immutable field such as O(ack_policy), the module recreates the consumer at its current position. No
     messages are lost, even during concurrent publishing. Delivery resumes at the first unacknowledged message, so later
     acknowledged messages may be redelivered.
+  - The immutable fields are O(deliver_policy), O(opt_start_seq), O(opt_start_time), O(ack_policy), O(replay_policy),
+    O(max_waiting), O(mem_storage), O(deliver_subject), O(flow_control) and O(idle_heartbeat).
   - A work queue consumer is also recreated if a wider filter matches messages that are already queued.
   - The module validates the configuration with the server before making changes.
 options:
@@ -138,6 +140,7 @@ options:
   priority_timeout:
     description: >-
       Time without a pull request after which another client is pinned. Applies to O(priority_policy=pinned_client).
+      Requires nats-server 2.11 or later.
     type: str
   metadata:
     description: User-defined key-value pairs. They replace all existing user-defined metadata.

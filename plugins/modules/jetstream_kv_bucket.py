@@ -18,6 +18,9 @@ description:
   - Options accept durations such as V(10m), sizes such as V(10GiB), and plain numbers.
   - Before making changes, the module checks that the server accepts the options, and counts the revisions that would be
     deleted.
+  - In the bucket's stream, O(history) is C(max_msgs_per_subject), O(ttl) is C(max_age), O(limit_marker_ttl) is
+    C(subject_delete_marker_ttl), O(max_value_size) is C(max_msg_size), O(max_bucket_size) is C(max_bytes), and
+    O(replicas) is C(num_replicas).
 options:
   history:
     description:

@@ -62,6 +62,7 @@ options:
       - The module reads the last backup before that time, or the incremental backups that cover it. Writes between
         that backup and the target time are included if the bucket or the next backup set still contains them.
       - RV(moment) reports whether all such writes were found. If not, the module warns with V(moment_between).
+      - Keys that a stream purge removed between that backup and the target time reappear.
     type: str
   prune:
     description:

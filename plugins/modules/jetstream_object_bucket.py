@@ -18,6 +18,8 @@ description:
   - Options accept durations such as V(10m), sizes such as V(10GiB), and plain numbers.
   - Before making changes, the module checks that the server accepts the options, and counts the messages that would be
     deleted.
+  - In the bucket's stream, O(ttl) is C(max_age), O(max_bucket_size) is C(max_bytes), and O(replicas) is
+    C(num_replicas).
 options:
   ttl:
     description: Time to live for objects, such as V(7d). A plain number is in seconds, and V(0) disables expiry.

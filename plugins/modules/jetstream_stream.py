@@ -18,6 +18,8 @@ description:
     as V(10GiB), and plain numbers.
   - Before making changes, the module checks that the server accepts the configuration, and counts the messages that
     would be deleted.
+  - Fields can be updated in place unless their option says otherwise. Lowering O(max_msgs), O(max_msgs_per_subject),
+    O(max_bytes) or O(max_age) can delete messages.
 options:
   name:
     description: Name of the stream.
@@ -74,7 +76,7 @@ options:
     description: Maximum message size, such as V(1MiB), or V(-1) for no limit.
     type: str
   max_consumers:
-    description: Maximum number of consumers, or V(-1) for no limit.
+    description: Maximum number of consumers, or V(-1) for no limit. Updating it requires nats-server 2.12 or later.
     type: int
   discard:
     description: Discard policy for a full stream. V(old) deletes the oldest messages, and V(new) rejects new ones.
@@ -145,7 +147,8 @@ options:
   mirror:
     description:
       - The origin stream to mirror. Converting an existing stream to a mirror requires O(recreate=backup).
-      - An empty value promotes a mirror to a regular stream. In that case, also set O(subjects).
+      - An empty value promotes a mirror to a regular stream, which requires nats-server 2.12 or later. In that case,
+        also set O(subjects).
     type: dict
     suboptions: &origin
       name:

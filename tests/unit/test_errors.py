@@ -11,9 +11,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import KINDS, NOTICES
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import MEANINGS
+from ansible_collections.natsops.jetstream.plugins.modules import jetstream_backup_info
 
 ROOT = Path(__file__).resolve().parents[2]
 MODULE_UTILS = ROOT / "plugins" / "module_utils"
@@ -62,10 +64,10 @@ def rows(text: str) -> list[list[str]]:
 
 
 _PARTS = re.split(
-    "## Retired codes|## Warnings|## Notices|## Backup problems|## Repository problems",
+    "## Retired codes|## Warnings|## Notices|## Repository problems",
     DOCUMENT.partition("## Glossary")[0],
 )
-ERRORS, RETIRED, WARNINGS, OF_NOTICES, PROBLEMS, OF_REPOSITORY = (rows(part) for part in _PARTS)
+ERRORS, RETIRED, WARNINGS, OF_NOTICES, OF_REPOSITORY = (rows(part) for part in _PARTS)
 
 
 @pytest.mark.parametrize(
@@ -104,7 +106,8 @@ def test_every_kind_of_warning_is_documented_and_used() -> None:
 
 
 def test_every_problem_is_documented_with_its_meaning() -> None:
-    assert {row[0]: row[1] for row in PROBLEMS} == MEANINGS
+    lines = yaml.safe_load(jetstream_backup_info.RETURN)["backups"]["contains"]["problems"]["description"]
+    assert lines[1:] == [f"V({name}) - {meaning}" for name, meaning in sorted(MEANINGS.items())]
 
 
 def test_every_problem_of_a_repository_is_documented() -> None:
@@ -120,6 +123,6 @@ def test_each_has_one_row_with_a_meaning() -> None:
 
 
 def test_words_of_errors_and_problems_can_be_told_apart() -> None:
-    shared = {row[0] for row in ERRORS} & {row[0] for row in PROBLEMS}
+    shared = {row[0] for row in ERRORS} & MEANINGS.keys()
     # A manifest that cannot be read is the same thing for a restore and for a look.
     assert shared <= {"manifest_invalid", "manifest_unknown", "consumers_missing"}

@@ -119,7 +119,7 @@ class Field:
 # ------------------------------------------------------------
 # The fields of a stream's configuration, measured on nats-server 2.10 to 2.15.
 #
-# docs/state.md shows this table. A test holds it against real servers of every release line.
+# The module documents this table. A test holds it against real servers of every release line.
 
 _TRANSFORM = (Field("src", "text"), Field("dest", "text"))
 _EXTERNAL = (Field("api", "text"), Field("deliver", "text"))
@@ -180,7 +180,7 @@ STREAM_FIELDS = (
 # ------------------------------------------------------------
 # The fields of a consumer's configuration, measured on nats-server 2.10 to 2.15.
 #
-# docs/state.md shows this table. A test holds it against real servers of every release line.
+# The module documents this table. A test holds it against real servers of every release line.
 
 #: In the order in which people declare them. A consumer with another fixed field is created again at its position.
 CONSUMER_FIELDS = (

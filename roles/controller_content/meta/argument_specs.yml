@@ -7,7 +7,13 @@ argument_specs:
       - >-
         These are credential types, an execution environment, a project, an inventory, job templates, workflows,
         schedules, a notification template and team permissions.
-      - Later runs preserve user changes, and set only the fields that the role manages or that you specify.
+      - Later runs reset the credential injectors, the descriptions, playbooks and job types of templates, and the
+        role's own survey questions, extra variables, workflow nodes and edges.
+      - They set the image, git URL and branch, notification URL, and credential names and fields only if you pass
+        them. An empty string clears a field.
+      - They add the role's missing objects, labels, notifications and team roles, and a credential or schedule unless
+        the template has one.
+      - They preserve everything else, including variables, schedules, timeouts, instance groups and your additions.
       - Creating credential types requires a superuser. The C(credential_types) tag selects that step.
       - infra.aap_configuration can read the same files, but overwrites user changes.
       - The controller URL and credentials come from the environment or the awx.awx configuration.
