@@ -24,6 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks i
     read_hooks,
     steps,
     task_files,
+    words_in_task_files,
 )
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.inventory_hosts import HostsAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, now
@@ -53,7 +54,8 @@ class ActionModule(HostsAction):
         hooks, wrong_hooks = read_hooks(args.get("hooks"))
         files, wrong_hooks = ({}, wrong_hooks) if wrong_hooks else task_files(verb, hooks, self._loader.load_from_file)
         typed = [str(one) for one in context.CLIARGS.get("extra_vars") or ()]
-        unknown = unknown_variables(verb, args["options"], task_vars, call_of(verb, task_vars).variables)
+        in_hooks = words_in_task_files(hooks, self._loader.load_from_file)
+        unknown = unknown_variables(verb, args["options"], task_vars, call_of(verb, task_vars).variables, in_hooks)
         unheard = cut_values(verb, typed) or misplaced_hosts(task_vars) or unknown.refusal
         wrong = unheard or refusal(verb, given, args["options"]) or wrong_hooks
         run, hosts = shared_run(task_vars), self.hosts(task_vars)

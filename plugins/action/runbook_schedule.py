@@ -74,7 +74,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return {
             **found,
             **plan.public(),
-            "warnings": warnings,
+            "warnings": list(dict.fromkeys(warnings)),
             "release": f"{paths['releases']}/{digest}",
             "archive": _stage(archive, ".tar.gz"),
             "configuration": {f"{paths['config']}/{name}": _stage(one.encode()) for name, one in plan.contents.items()},
@@ -84,7 +84,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
 def _unknown(role: str, variables: Variables, task_vars: Json) -> list[str]:
     """A misspelt variable does not reach the host, so the jobs cannot warn about it."""
-    unknown = unknown_variables(role, variables.options(role), task_vars, ())
+    unknown = unknown_variables(role, variables.options(role), task_vars, (), variables.in_hooks())
     if unknown.refusal:
         raise InputError(unknown.refusal)
     return unknown.warnings

@@ -17,6 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import read_text
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import VERSION
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import own_variables, refusal
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import read_hooks, words_in_task_files
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import SHARED
 
@@ -68,6 +69,14 @@ class Variables:
         """The user's variables that a file of tasks names."""
         names = set(_names(self._loader.load_from_file(task_file))).intersection(self._task_vars)
         return {name: self._resolve(name, "common") for name in names if not _MAGIC.fullmatch(name)}
+
+    def in_hooks(self) -> set[str]:
+        """The words in the task files of all hooks."""
+        given = None
+        if "jetstream_hooks" in self._task_vars:
+            with contextlib.suppress(InputError):  # a removal needs no vault
+                given = self._resolve("jetstream_hooks", "common")
+        return words_in_task_files(read_hooks(given)[0], self._loader.load_from_file)
 
     def _load(self, role: str, file: str) -> t.Any:
         trust = {"trusted_as_template": True} if VERSION >= (2, 19) else {}

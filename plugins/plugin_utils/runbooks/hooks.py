@@ -6,7 +6,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
+import re
 import typing as t
 
 from ansible.errors import AnsibleError
@@ -89,6 +91,15 @@ def task_files(verb: str, hooks: t.Iterable[Hook], load: t.Callable[[str], t.Any
             continue
         found[f"{one['at']}/{index}"] = {"name": one["name"], "at": one["at"], "tasks": path, "timeout": one["timeout"]}
     return found, " ".join(wrong)
+
+
+def words_in_task_files(hooks: t.Iterable[Hook], load: t.Callable[[str], t.Any]) -> set[str]:
+    """The words in the task files of all runbooks, among them the variables that they use."""
+    found: set[str] = set()
+    for path in (one["tasks"] for one in hooks if one["tasks"]):
+        with contextlib.suppress(AnsibleError, OSError):  # its own runbook reports that
+            found.update(re.findall(r"\w+", str(load(os.path.abspath(path)))))
+    return found
 
 
 def steps(verb: str, hooks: t.Iterable[Hook], needless: t.Container[str], files: t.Collection[str] = ()) -> list[str]:

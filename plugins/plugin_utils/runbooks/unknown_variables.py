@@ -6,14 +6,17 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
-import difflib
+import functools
 import re
 import typing as t
 
+from ansible.errors import AnsibleError
 from ansible.parsing.splitter import split_args
 
 from .engine import HARMLESS, VERBS
+from .synonyms import suggestion
 
 #: The variables that all runbooks share.
 SHARED = (
@@ -29,6 +32,22 @@ SHARED = (
     "natsops_hosts",
     "natsops_pack_modules",
 )
+# Variables of the servers' hosts and of the rulebooks, and those added after 1.2.0. A name that resembles one of these
+# never stops a run, because it did not in earlier releases.
+_LENIENT = tuple(
+    f"jetstream_{name}"
+    for name in (
+        "backups",
+        "credentials_dir",
+        "ignore_accounts",
+        "max_backup_age",
+        "server_name",
+        "service",
+        "store_dir",
+    )
+)
+# Ansible's own collections of variables.
+_MAGIC = ("ansible_facts", "groups", "hostvars", "vars")
 # A harmless runbook only warns, but these rules say which backups are removed.
 _RETENTION = "backup_keep"
 _NAME = re.compile(r"([\w-]+)=")
@@ -43,39 +62,77 @@ class Unknown:
 
 
 def unknown_variables(
-    verb: str, options: t.Collection[str], variables: t.Mapping[str, t.Any], typed: t.Collection[str]
+    verb: str,
+    options: t.Collection[str],
+    variables: t.Mapping[str, t.Any],
+    typed: t.Collection[str],
+    in_hooks: t.Collection[str] = (),
 ) -> Unknown:
-    """What to say about them. `variables`: all of the task, not templated. `typed`: those of the command line."""
-    known = [*options, *SHARED]
+    """What to say about them.
+
+    `variables`: all of the task, not templated. `typed`: those of the command line. `in_hooks`: the words in hooks.
+    """
+    known = [*options, *SHARED, *_LENIENT]
     # A survey has its answers in these, and a module calls a server a peer.
     aliases = {*(f"{name}_text" for name in options), *([f"{verb}_peer"] if f"{verb}_server" in options else [])}
-    used = _used(known, variables)
+    prefixes = tuple(f"{one}_" for one in VERBS)
+    of_other_roles = [one for one in map(str, variables) if one.startswith(prefixes) and not _is_own(verb, one)]
+    used = {*known, *in_hooks, *_used([*known, *of_other_roles], variables)}
+    referenced = functools.cache(lambda: _referenced(variables))
     warnings: list[str] = []
     refusals: list[str] = []
     for name in sorted(map(str, variables.keys() - aliases - used)):
-        own = name.startswith(f"{verb}_") and not (verb == "backup" and name.startswith("backup_host_"))
-        if not (own or name in typed or name.startswith(("jetstream_", "natsops_"))) or _is_result(variables[name]):
+        prefix = verb if _is_own(verb, name) else "jetstream" if name.startswith("jetstream_") else ""
+        if not (prefix or name in typed or name.startswith("natsops_")) or _is_result(variables[name]):
             continue
         meant = _misspelt(name, known)
-        nearest = meant or (_nearest(name, options) if own else _without_prefix(verb, name, options, typed))
-        if not (own or nearest):
+        stops = meant and meant not in _LENIENT and (verb not in HARMLESS or meant.startswith(_RETENTION))
+        if prefix:
+            if not stops and _is_among(name, referenced()):
+                continue
+            # The meaning comes first: backup_include is two letters from backup_exclude.
+            nearest = suggestion(prefix, name.removeprefix(f"{prefix}_").lower(), known) or meant
+        elif not (nearest := meant or _without_prefix(verb, name, options, typed)):
             continue
-        sentence = f"The {verb} runbook has no variable {name}.{f' Did you mean {nearest}?' if nearest else ''}"
-        harms = verb not in HARMLESS or meant.startswith(_RETENTION)
-        (refusals if meant and harms else warnings).append(sentence)
+        owner = "collection" if prefix == "jetstream" else f"{verb} runbook"
+        listed = "docs/setup.md#the-variables" if prefix == "jetstream" else f"roles/{verb}/README.md"
+        advice = f"Did you mean {nearest}?" if nearest else f"It is ignored. See {listed}."
+        (refusals if stops else warnings).append(f"The {owner} has no variable {name}. {advice}")
     remedy = " Correct the name, or rename the variable if it is your own. Nothing was changed."
     return Unknown(warnings, " ".join(refusals) + remedy if refusals else "")
 
 
+def _is_own(verb: str, name: str) -> bool:
+    return name.startswith(f"{verb}_") and not (verb == "backup" and name.startswith("backup_host_"))
+
+
 def _used(known: t.Iterable[str], variables: t.Mapping[str, t.Any]) -> set[str]:
-    """The known variables, and the user's own ones that they are made of."""
-    found, waiting = set(known), list(known)
+    """The variables that the known ones are made of."""
+    found, waiting = set[str](), list(known)
     while waiting:
-        templates = " ".join(_templates(variables.get(waiting.pop())))
-        new = (set(re.findall(r"\w+", templates)) & variables.keys()) - found - {"hostvars", "vars"}
+        new = (_words(variables.get(waiting.pop())) & variables.keys()).difference(found, _MAGIC)
         found |= new
         waiting += new
     return found
+
+
+def _referenced(variables: t.Mapping[str, t.Any]) -> set[str]:
+    """The words in the templates of all variables. The servers' hosts can use a variable of the group `all`."""
+    scopes = [variables]
+    for host in variables.get("groups", {}).get("all", ()):
+        with contextlib.suppress(AnsibleError):  # The variables of other hosts may be in a vault that is closed.
+            scopes.append(variables["hostvars"].raw_get(host))
+    values = (value for scope in scopes for name, value in scope.items() if name not in _MAGIC)
+    return _words([value for value in values if not _is_result(value)])
+
+
+def _is_among(name: str, words: t.Collection[str]) -> bool:
+    """A template can also build the name, as in `lookup('vars', 'backup_url_' ~ stage)`."""
+    return name in words or any(one.endswith("_") and one.count("_") > 1 and name.startswith(one) for one in words)
+
+
+def _words(value: object) -> set[str]:
+    return set(re.findall(r"\w+", " ".join(_templates(value))))
 
 
 def _templates(value: object) -> list[str]:
@@ -109,10 +166,6 @@ def _slips(typed: str, known: str) -> int:
             row.append(min(ways))
         rows.append(row)
     return rows[-1][-1]
-
-
-def _nearest(name: str, options: t.Collection[str]) -> str:
-    return next(iter(difflib.get_close_matches(name, options, 1, 0)), "")
 
 
 def _without_prefix(verb: str, name: str, options: t.Collection[str], typed: t.Collection[str]) -> str:

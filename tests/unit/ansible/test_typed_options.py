@@ -27,6 +27,7 @@ from hypothesis import strategies as st
 
 from tools.checkout import ROOT
 from unit.mentions import Mentions
+from unit.test_setup_page import first_cells
 
 NAMES = st.sets(st.text("AB1[],;?!-", min_size=1, max_size=4), min_size=1)
 PLAIN_NAMES = st.sets(st.text("AB1_", min_size=1, max_size=3), min_size=1)
@@ -203,9 +204,63 @@ def test_other_unknown_variables_are_named(verb, name, meant):
 
 def test_the_users_own_variables_are_left_alone():
     variables = {"restore_streams": ["{{ mine }}"], "mine": "{{ restore_stream }}", "restore_stream": "B"}
-    variables |= {"restore_report": {"changed": False}, "restored_streams": [], "before": 1, "jetstream_enabled": True}
+    variables |= {"restore_report": {"changed": False}, "restored_streams": [], "before": 1}
     found = unknown("restore", {**variables, "restore_before_text": ""})
     assert (found.refusal, found.warnings) == ("", [])
+
+
+GUESSES = {
+    "backup": {
+        "backup_retention backup_keep_daily backup_repo1_retention_full backup_forget": "backup_keep",
+        "jetstream_retention jetstream_backup_keep jetstream_backup_retention_days": "backup_keep",
+        "jetstream_copy jetstream_offsite jetstream_s3_bucket": "jetstream_copies",
+        "jetstream_repo jetstream_repo1_path jetstream_backup_dir jetstream_backup_path": "jetstream_repository",
+        "backup_dest backup_target backup_repos": "backup_repository",
+        "backup_include": "backup_streams",
+        "backup_process_max": "backup_parallel",
+        "backup_type backup_incremental": "backup_mode",
+        "backup_schedule jetstream_cron": "backup_host_backup_schedule",
+        "backup_passcommand backup_password_command": "backup_identity_command",
+        "backup_encryption backup_recipients": "jetstream_copies[].recipients",
+        "jetstream_url jetstream_servers jetstream_nats_url": "jetstream_accounts[].servers",
+        "jetstream_tlsca": "jetstream_accounts[].ca_cert",
+        "backup_notifications jetstream_webhook": "jetstream_notifications",
+        "jetstream_exclude": "<runbook>_exclude",
+        "backup_compression backup_tags backup_limit_upload jetstream_max_memory jetstream_enabled": "",
+    },
+    "restore": {
+        "restore_target_time restore_until": "restore_before",
+        "restore_snapshot": "restore_set",
+        "restore_overwrite": "restore_on_conflict",
+        "restore_replicas": "restore_options.replicas",
+        "jetstream_creds_dir jetstream_credential_dir": "jetstream_credentials_dir",
+        "jetstream_exclude_accounts jetstream_ignored_accounts": "jetstream_ignore_accounts",
+        "jetstream_services": "jetstream_service",
+        "restore_target restore_retention restore_schedule": "",
+    },
+    "node_loss": {"node_loss_node": "node_loss_server"},
+    "backup_host": {"backup_host_schedule": "backup_host_backup_schedule", "backup_host_retention": "backup_keep"},
+}
+
+
+@pytest.mark.parametrize(
+    ("verb", "name", "meant"),
+    [(verb, name, meant) for verb, one in GUESSES.items() for names, meant in one.items() for name in names.split()],
+)
+def test_suggestions_follow_the_meaning(verb, name, meant):
+    found = unknown(verb, {name: "x"})
+    assert (found.refusal, found.warnings) == ("", [Mentions(name)])
+    assert found.warnings[0].partition("Did you mean ")[2].rstrip("?") == meant
+
+
+@pytest.mark.parametrize("verb", [*VERBS, "backup_host"])
+def test_only_unknown_and_unused_shared_variables_cause_a_warning(verb):
+    variables = dict.fromkeys(first_cells("The variables"), "x")
+    variables |= {"nats_config": {"max": "{{ jetstream_max_memory }}"}, "jetstream_max_memory": 1}
+    variables |= {"state_account": "{{ jetstream_account }}", "jetstream_account": "APP"}
+    variables |= {"url": "{{ lookup('vars', 'jetstream_url_' ~ stage) }}", "jetstream_url_test": "x"}
+    found = unknown(verb, {**variables, "natsops_store_dir": "/data", "jetstream_copy": []})
+    assert (found.refusal, found.warnings) == ("", [Mentions("jetstream_copy", "jetstream_copies")])
 
 
 def test_the_shared_variables_are_those_that_the_roles_read():
