@@ -70,6 +70,7 @@ plugin_routing:
     jetstream_stream: {action_plugin: natsops.jetstream.progress}
     jetstream_stream_backup: {action_plugin: natsops.jetstream.progress}
     jetstream_stream_restore: {action_plugin: natsops.jetstream.progress}
+    runbook_accounts: {action_plugin: natsops.jetstream.sentence}
     runbook_server_store: {action_plugin: natsops.jetstream.sentence}
     runbook_write: {action_plugin: natsops.jetstream.sentence}
   filter:

@@ -69,6 +69,14 @@ groups:
           summary: "The mirror of {{ $labels.account }} > {{ $labels.stream }} is more than 15 minutes behind"
           description: "The metric may also be stale. Run natsops.jetstream.site_status now and every 5 minutes."
 
+      - alert: NatsopsAccountsUncovered
+        expr: natsops_backup_uncovered_accounts > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Accounts with streams are not backed up to {{ $labels.place }}"
+          description: "The backup report names them. Add their credentials, or list them in jetstream_ignore_accounts."
+
       - alert: NatsopsRunbookFailed
         expr: natsops_runbook_last_run_success == 0
         labels:

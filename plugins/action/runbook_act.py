@@ -14,18 +14,20 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.inventory_hosts import HostsAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, plain
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import credentials_dir
 
 
 class ActionModule(HostsAction):
     """See the documentation in plugins/modules/runbook_act.yml."""
 
     _supports_check_mode = False
-    _VALID_ARGS = frozenset({"verb", "given", "options", "kubernetes", "decision", "paths", "identities"})
+    _VALID_ARGS = frozenset({"verb", "given", "options", "kubernetes", "decision", "paths", "identities", "discovered"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Print each step as it begins. Return what was done, also after a failure."""
         result = dict(super().run(tmp, task_vars))
         own, decision = self.own(task_vars, self._task.args.get("paths")), plain(self._task.args["decision"])
+        own = credentials_dir.extend(own, plain(self._task.args.get("discovered") or {}))
         own["hosts"], parent = self.hosts(task_vars), os.getppid()
 
         def unless_orphaned(function: t.Callable[..., t.Any]) -> t.Any:

@@ -11,6 +11,7 @@ import uuid
 
 from ansible import context
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import unit_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import (
@@ -27,7 +28,9 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks i
     words_in_task_files,
 )
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.inventory_hosts import HostsAction
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, now
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, now, plain
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import credentials_dir
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.results import Accounts
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
     cut_values,
@@ -41,7 +44,7 @@ _OF_TASKS = ("repository", "reports", "save_path")
 class ActionModule(HostsAction):
     """See the documentation in plugins/modules/runbook_plan.yml."""
 
-    _VALID_ARGS = frozenset({"verb", "given", "options", "hooks", "kubernetes"})
+    _VALID_ARGS = frozenset({"verb", "given", "options", "hooks", "kubernetes", "credentials_dir"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Return the plan. It has no credentials in it."""
@@ -57,14 +60,26 @@ class ActionModule(HostsAction):
         in_hooks = words_in_task_files(hooks, self._loader.load_from_file)
         unknown = unknown_variables(verb, args["options"], task_vars, call_of(verb, task_vars).variables, in_hooks)
         unheard = cut_values(verb, typed) or misplaced_hosts(task_vars) or unknown.refusal
-        wrong = unheard or refusal(verb, given, args["options"]) or wrong_hooks
+        # The directory extends jetstream_accounts. A role's own list replaces both, and so selects accounts.
+        directory = str(args.get("credentials_dir") or "") if self.has_default(f"{verb}_accounts", task_vars) else ""
+        wrong = unheard or refusal(verb, given, args["options"], discovers=bool(directory)) or wrong_hooks
         run, hosts = shared_run(task_vars), self.hosts(task_vars)
         paths, misplaced, unresolved = self.resolve_paths(self.own(task_vars), task_vars)
-        own: ClusterVariables = {**self.own(task_vars, paths), "hosts": hosts, "run": run}
+        own: ClusterVariables = {**self.own(task_vars, paths), "hosts": hosts, "run": run, "credentials_dir": directory}
+        found, problems = Accounts(), list[str]()
+        # verify needs no logins, and takes the accounts from the repository.
+        if directory and verb != "verify" and not (wrong or unresolved):
+            try:
+                system = {} if "system" in own else plain(self._templar.template(task_vars.get("jetstream_system", {})))
+                found = credentials_dir.discover(self.asking(task_vars), own, system)
+            except InputError as exc:
+                wrong, problems = ("", [str(exc)]) if verb in engine.HARMLESS and own["accounts"] else (str(exc), [])
+        own, result["discovered"] = credentials_dir.extend(own, found), found
         if wrong or unresolved:
             plan: engine.Plan = {"facts": {}, "decision": engine.refused(verb, wrong or unresolved), "act": False}
         else:
             plan = engine.plan(verb, own, self.asking(task_vars), check_mode=bool(self._task.check_mode))
+            plan["problems"] += problems
         files = {} if self._task.check_mode else files
         parts = steps(verb, hooks, engine.needless_parts(verb, plan), files) if plan["act"] else []
         result.update(hooks=files, steps=parts, known=environment(verb, plan["facts"], own))
@@ -73,7 +88,7 @@ class ActionModule(HostsAction):
         result["seconds"] = {name: value for name, value in own.items() if unit_of(name, options.get(name, {}))}
         result["paths"] = {**{name: value for name, value in own.items() if name in _OF_TASKS}, **paths}
         result.update(host_unreachable=self.host_unreachable, to_identify=list(self.to_identify))
-        result["unknown"] = [*misplaced, *unknown.warnings]
+        result["unknown"] = [*misplaced, *(one["msg"] for one in found.get("warning_details", ())), *unknown.warnings]
         if verb == "archive" and result["unknown"]:  # its report comes an hour later
             result["warnings"] = [*result.get("warnings", ()), *result["unknown"]]
         # With -v, Ansible would print everything that was seen.

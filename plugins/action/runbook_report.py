@@ -32,6 +32,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
     sentence_of,
     texts,
 )
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import credentials_dir
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.repository import store_options
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import several_hosts
@@ -54,7 +55,7 @@ class ActionModule(RunbookAction):
         args, check = self._task.args, bool(self._task.check_mode)
         verb = str(args["verb"])
         plan = args["plan"] if "decision" in args["plan"] else self._without_plan(task_vars)
-        own = self.own(task_vars, plan["paths"])
+        own = credentials_dir.extend(self.own(task_vars, plan["paths"]), plain(plan.get("discovered") or {}))
         report, stats, files = self._conclude(plan, own, task_vars)
         add_warnings(report, plain(plan["unknown"]), first=True)
         job = task_vars.get("common_job")

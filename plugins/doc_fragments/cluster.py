@@ -10,7 +10,7 @@ from __future__ import annotations
 class ModuleDocFragment:
     """What a dead server held: `accounts`, `last_picture`, `backups`; see _ansible/shared/inventory.py."""
 
-    DOCUMENTATION = r"""
+    ACCOUNTS = r"""
 options:
   accounts:
     description:
@@ -91,6 +91,10 @@ options:
       request_timeout:
         description: Timeout for each request, in seconds.
         type: float
+"""
+
+    DOCUMENTATION = r"""
+options:
   last_picture:
     description:
       - Path to the saved cluster state, a JSON file on the managed node with an earlier result of

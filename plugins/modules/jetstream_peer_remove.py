@@ -93,6 +93,7 @@ extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.cluster
+  - natsops.jetstream.cluster.accounts
   - natsops.jetstream.connection
   - natsops.jetstream.store
   - natsops.jetstream.identity

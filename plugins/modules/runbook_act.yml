@@ -42,6 +42,10 @@ DOCUMENTATION:
       elements: dict
       default: []
       version_added: 1.3.0
+    discovered:
+      description: The accounts that the plan has found in C(jetstream_credentials_dir).
+      type: dict
+      version_added: 1.3.0
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:

@@ -31,6 +31,10 @@ DOCUMENTATION:
       description: The variable C(jetstream_kubernetes).
       type: raw
       version_added: 1.1.0
+    credentials_dir:
+      description: The variable C(jetstream_credentials_dir).
+      type: path
+      version_added: 1.3.0
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:

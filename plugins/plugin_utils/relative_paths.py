@@ -25,7 +25,7 @@ PLAYBOOKS = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(os.path
 PATHS = (
     *("about", "backup", "backup_path", "backups", "declared", "dest", "fetch_path", "identity_file", "last_picture"),
     *("metrics", "page", "path", "report", "reports", "repository", "safety_path", "salvage_path", "save_path", "seed"),
-    *("store", "store_dir", "temp_path"),
+    *("credentials_dir", "store", "store_dir", "temp_path"),
 )
 #: A secret that was pasted into one of these must stay as it is, so that the module hides it.
 CREDENTIALS = ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key")

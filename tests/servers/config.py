@@ -223,10 +223,10 @@ class Setup:
 
     def _jwt(self) -> dict[str, Any]:
         options = self.options
-        operator = credentials.make_key("operator")
+        operator = self.operator = credentials.make_key("operator")
         users = (*STANDARD_USERS, *options.users)
         keys = {name: credentials.make_key("account") for name in dict.fromkeys(user.account for user in users)}
-        preload = {}
+        self.account_keys, preload = keys, {}
         for name, key in keys.items():
             unlimited = dict.fromkeys(("subs", "data", "payload", "imports", "exports", "conn", "leaf"), -1)
             limits: dict[str, Any] = {**unlimited, "wildcards": True}

@@ -107,6 +107,9 @@ OTHER_CONNECTION: Spec = {
     name: {key: value for key, value in option.items() if key not in ("fallback", "default")}
     for name, option in CONNECTION.argument_spec.items()
 }
+# The environment is for the system account, so it does not count here.
+_ACCOUNT = {"name": {"type": "str", "required": True}, **OTHER_CONNECTION}
+ACCOUNTS = ArgumentSpec({"accounts": {"type": "list", "elements": "dict", "options": _ACCOUNT}})
 #: How to reach an object store; documented in the fragment `store`.
 STORE: Spec = {
     "store": {

@@ -14,9 +14,11 @@ import typing as t
 
 from .._base.files import UnreadableError
 from .._base.lookup import is_dir
+from .._base.notes import Note
 from .._base.paths import account_directory_name, account_of
 from .._nats.errors import OptionsError
 from .._nats.model import Json
+from .._repository.account_records import KINDS, AccountRecords
 from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
 from .._repository.local.repository import DirectoryRepository
@@ -27,11 +29,14 @@ from .._repository.remote.inherited import Heir
 from .._repository.remote.last_copy import newest_copy
 from .._repository.remote.ownership import require_mounted
 from .._repository.remote.repository import StoreRepository
+from .._repository.remote.sending import CopyOptions
 from .._repository.remote.shards import ShardRun, ShardUpload
 from .._repository.remote.upload import SetUpload, Upload
 from .._repository.selection import Shard, shard_of
+from .._repository.transfer import optional_record
 from .._store.opening import open_store
 from .._store.place import Place, StoreError, parse_place
+from .._store.store import Store
 from .argspec import COPIES, CRITICAL, PROGRESS, SHARD, ArgumentSpec, critical
 from .backup_prune import sets_directory
 from .module import Context, Outcome
@@ -140,6 +145,13 @@ def _copy(context: Context) -> Outcome:
             for one in upload.copied
             if not one.failure
         ]
+    records, notes = any(one.new_records for one in done.values()), list[Note]()
+    # The uploads have checked that the destination is mounted, and that it belongs to this cluster.
+    if any(one.there for one in done.values()) and not isinstance(failure, StoreError):
+        try:
+            records |= _copy_account_records(normal_path(params["path"]), store, options, notes)
+        except StoreError as exc:
+            failure = failure or exc
     accounts = [
         {
             **_behind(path, str(store.place), newest[path]),
@@ -156,7 +168,6 @@ def _copy(context: Context) -> Outcome:
         "current": not failure and not any(one["behind"] or one["waits_for"] for one in accounts),
         "locked_until": locks and f"{locks.until:%Y-%m-%dT%H:%M:%SZ}",
     }
-    records = any(one.new_records for one in done.values())
     sentence = copy_sentence(values, context.took, records=records, check=context.check_mode)
     by_account = {account_of(os.path.basename(path)): heir for path, heir in heirs.items()}
     warnings = [
@@ -165,8 +176,19 @@ def _copy(context: Context) -> Outcome:
         for note in loss_notes(heir.vanished)
     ]
     warnings += [note.reworded(note, account=account) for account, heir in by_account.items() for note in heir.notes]
-    warnings += [*(note for one in done.values() for note in one.warnings), *store.place.doubts]
+    warnings += [*(note for one in done.values() for note in one.warnings), *notes, *store.place.doubts]
     return Outcome(bool(copied) or records, values, warnings=tuple(warnings), sentence=sentence, failure=failure)
+
+
+def _copy_account_records(repository: str, store: Store, options: CopyOptions, warnings: list[Note]) -> bool:
+    """Copy the newest versions. Returns whether the destination lacked one."""
+    changed, recipients = False, (*options.recipients, *options.metadata_recipients)
+    for kind in KINDS:
+        with optional_record(f"Cannot copy the account records from {repository} to {store.place}.", warnings):
+            if (source := AccountRecords(repository, kind)).versions():
+                target = AccountRecords(store, kind, recipients=recipients, locks=options.locks)
+                changed |= target.save(source.newest(), check=options.check, resend=options.resend)
+    return changed
 
 
 def _given_up(labels: t.Sequence[str], path: str) -> list[str]:

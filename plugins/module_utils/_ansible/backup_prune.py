@@ -10,6 +10,9 @@ import asyncio
 import math
 import typing as t
 
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+
+from .._base.arguments import read_options
 from .._base.notes import Note
 from .._base.text import count, listing, size, time_ranges, window_change
 from .._base.times import with_both_names
@@ -59,6 +62,16 @@ def _keep(params: t.Mapping[str, t.Any]) -> Keep:
     if days is not None and not 0 <= days < math.inf:
         raise OptionsError(f"keep_days must be a finite number of at least 0, not {days}.")
     return Keep(**{name.removeprefix("keep_"): params[name] for name in _RULES})
+
+
+def keep_of(rules: t.Mapping[str, object]) -> Keep:
+    """The retention rules in a dictionary such as `backup_keep`. Raises OptionsError."""
+    spec = {name: BACKUP_PRUNE.argument_spec[name] for name in _RULES}
+    given = read_options(spec, {f"keep_{name}": value for name, value in rules.items()})
+    checked = ArgumentSpecValidator(spec).validate(given.read)
+    if errors := given.errors or checked.error_messages or ([] if rules else ["keep is empty."]):
+        raise OptionsError(" ".join(errors))
+    return _keep(checked.validated_parameters)
 
 
 def sets_directory(given: str) -> str:

@@ -10,10 +10,11 @@ import asyncio
 import typing as t
 
 from .._nats.model import Json
+from .._repository.account_records import KINDS, AccountRecords
 from .._repository.remote.prune import remove_for_others
 from .._repository.remote.rekey import Rekeyed, rekey
 from .._repository.remote.safety import safety_prefixes
-from .._store.place import StoreError
+from .._store.place import StoreError, ignoring
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.places import account_at, keys, parallel_of, public_keys, salvage_prefixes
@@ -60,6 +61,10 @@ def _rekey(context: Context) -> Outcome:
             text = f"The backups in {store.place}/{prefix} are still encrypted with the old keys. {exc.message}"
             done.append(Rekeyed((), 0, 0, StoreError(text, error=exc.error)))
     removed, postponed = any(one[0] for one in removals), any(one[1] for one in removals)
+    every = [key for each in recipients.values() for key in each]
+    for kind in KINDS:
+        with ignoring("store_denied"):  # a user can be confined to one account
+            removed |= bool(AccountRecords(store, kind, lambda: identities, every).rekey(check=check))
     values: Json = {"path": path, "sets": list(done[0].sets)}
     values.update(objects=sum(one.objects for one in done), bytes=sum(one.size for one in done))
     values["old_data_left"] = postponed

@@ -19,7 +19,7 @@ import urllib.parse
 
 from .._base.tls import why_unverified
 from .._base.waiting import within
-from . import logins
+from . import jwts, logins
 from .errors import AuthenticationError, ConnectError, ConnectionLimitError, NatsError, TlsError
 from .model import Json
 from .options import Options, without_secrets
@@ -188,7 +188,7 @@ def _refused(attempt: Attempt) -> Trouble:
     options = attempt.options
     given = "nonce" in attempt.info  # A server with nkeys or JWTs sends a nonce to sign.
     what = "the server rejected the credentials"
-    claims = logins.parse(attempt.jwt) if attempt.jwt else None
+    claims = jwts.parse(attempt.jwt) if attempt.jwt else None
     whose = f" ({options.credentials})" if options.credentials else ""
     secret = " and ".join(name for name in ("user", "password", "token") if getattr(options, name))
     if claims is not None and attempt.info and not given and not secret:

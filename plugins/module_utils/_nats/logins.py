@@ -7,16 +7,14 @@
 from __future__ import annotations
 
 import base64
-import binascii
-import dataclasses
-import json
 import re
 import time
 import typing as t
 
 from .._base.files import SECRET, read_text, unreadable
 from .._base.times import SECOND, format_time
-from .errors import AuthenticationError
+from .errors import AuthenticationError, MissingLibraryError
+from .jwts import Claims, parse
 from .model import Json
 from .options import Options, printable_path
 
@@ -151,51 +149,13 @@ def _key_arguments(options: Options) -> dict[str, t.Any]:
     return {}
 
 
-# ------------------------------------------------------------
-# Read JWTs and seeds of users: their owner, their validity, and whether they belong together.
-
-
-@dataclasses.dataclass(frozen=True)
-class Claims:
-    """The validity of a JWT. Times are seconds since 1970, `None` if not set."""
-
-    kind: str
-    subject: str
-    expires: float | None
-    begins: float | None
-    networks: tuple[str, ...]
-    hours: bool
-    ways: tuple[str, ...]
-
-
-def parse(jwt: str) -> Claims | None:
-    """Return the claims of a JWT, or `None` if it is invalid. The signature is not checked: the server does that."""
-    parts = jwt.split(".")
-    if len(parts) != 3:
-        return None
+def user_claims(options: Options) -> Claims | None:
+    """The user JWT of a login, unless an auth callout chooses its account. Raises AuthenticationError."""
     try:
-        body = json.loads(base64.urlsafe_b64decode(parts[1] + "=" * (-len(parts[1]) % 4)))
-        claims = body.get("nats") or {}
-        return Claims(
-            # Older JWTs have the type at the top level.
-            kind=str(claims.get("type") or body.get("type") or ""),
-            subject=str(body.get("sub") or ""),
-            expires=_time(body.get("exp")),
-            begins=_time(body.get("nbf")),
-            networks=_texts(claims.get("src")),
-            hours=bool(claims.get("times")),
-            ways=_texts(claims.get("allowed_connection_types")),
-        )
-    except (ValueError, AttributeError, TypeError, binascii.Error, RecursionError):
-        return None
-
-
-def _time(value: t.Any) -> float | None:
-    return float(value) if isinstance(value, (int, float)) and 0 < value < 1 << 40 else None
-
-
-def _texts(value: t.Any) -> tuple[str, ...]:
-    return tuple(map(str, value)) if isinstance(value, list) else ()
+        jwt = _key_arguments(options).get("user_jwt_cb")
+    except ImportError:
+        raise MissingLibraryError("nkeys is not installed", "nkeys") from None
+    return parse(jwt().decode()) if jwt and not callout_fields(options) else None
 
 
 def kind_of_key(text: str) -> str:
@@ -209,11 +169,16 @@ def shown(moment: float) -> str:
     return format_time(int(moment) * SECOND)
 
 
+def why_expired(claims: Claims, now: float) -> str:
+    """A clause about an expired user JWT; empty if it has not expired."""
+    return f"the user JWT expired at {shown(claims.expires or 0)}" if claims.is_expired(now) else ""
+
+
 def why_refused(claims: Claims, *, websocket: bool, now: float | None = None) -> tuple[str, str] | None:
     """Return cause and remedy of a refused login if the JWT explains it, else `None`."""
     now = time.time() if now is None else now
-    if claims.expires is not None and claims.expires <= now:
-        return f"the user JWT expired at {shown(claims.expires)}", "Renew the JWT"
+    if expired := why_expired(claims, now):
+        return expired, "Renew the JWT"
     if claims.begins is not None and claims.begins > now:
         return (
             f"the user JWT is not valid before {shown(claims.begins)}",

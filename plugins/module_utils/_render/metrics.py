@@ -41,6 +41,7 @@ METRICS = {
     "backup_streams": "Number of streams in the latest backup set.",
     "backup_sets": "Number of finished backup sets.",
     "backup_problems": "Number of backup problems, by code (see docs/errors.md) and severity.",
+    "backup_uncovered_accounts": "Number of accounts that have streams, but no credentials for a backup.",
     "copy_sets_behind": "Number of finished backup sets that are newer than the latest set at the destination.",
     "archive_recovery_point_timestamp_seconds": "Recovery point of the stream. Only exported while a continuous backup"
     " of the account runs.",
@@ -55,8 +56,9 @@ METRICS = {
     "runbook_last_run_success": "1 if the runbook's last run succeeded, otherwise 0.",
     "runbook_last_success_timestamp_seconds": "End time of the runbook's last successful run.",
 }
-# A run that fails does not know this, so the earlier value stays.
-_LAST_SUCCESS = "runbook_last_success_timestamp_seconds"
+_LAST_SUCCESS, _UNCOVERED = "runbook_last_success_timestamp_seconds", "backup_uncovered_accounts"
+# A run that fails may not know these, so the earlier values stay.
+_LASTING = (_LAST_SUCCESS, _UNCOVERED)
 # What a run replaces: everything that an earlier one wrote about the same.
 _SUBJECT = ("place", "account", "runbook")
 # The parts of the runbook backup that have figures for each place.
@@ -177,6 +179,8 @@ def of_run(report: Json, place: str) -> t.Iterator[Sample]:
     """The figures of a run, from its report."""
     success = report["outcome"] not in ("refused", "failed")
     yield from of_part(report, {"part": report["verb"], "seconds": report["duration"], "success": success}, place)
+    if (uncovered := report.get("details", {}).get("uncovered_accounts")) is not None:
+        yield Sample(_UNCOVERED, {"place": place, "runbook": report["verb"]}, float(len(uncovered)))
     if report["verb"] in ("backup", "archive"):
         warnings = report.get("warning_details") or ()
         streams = {(one["account"], one["stream"]) for one in warnings if one["code"] in FALLBACKS}
@@ -199,7 +203,7 @@ def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False, ret
     `some`: these are not all figures of their accounts, so the other ones stay too. `retired`: their figures go.
     Raises ValueError if that text has something else.
     """
-    replaced = {(one.subject, one.name if some or one.name == _LAST_SUCCESS else "") for one in samples}
+    replaced = {(one.subject, one.name if some or one.name in _LASTING else "") for one in samples}
     kept = []
     for family in prometheus_client.parser.text_string_to_metric_families(earlier):
         for one in family.samples:
@@ -207,7 +211,7 @@ def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False, ret
             if not one.name.startswith(PREFIX) or name not in METRICS:
                 raise ValueError(f"it contains the unknown metric {one.name}")
             sample = Sample(name, one.labels, one.value)
-            if (sample.subject, name if some or name == _LAST_SUCCESS else "") not in replaced:
+            if (sample.subject, name if some or name in _LASTING else "") not in replaced:
                 kept.append(sample)
     kept = [one for one in kept if one.subject[:2] not in retired]
     if any(one.labels.get("runbook") == "backup" for one in samples):

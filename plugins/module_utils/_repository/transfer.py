@@ -66,15 +66,20 @@ class Transfer(abc.ABC):
                 if found := {key: note for key, note in source.findings(name).items() if _holds_for_copies(note)}:
                     target.add_findings(name, found)
 
-    @contextlib.contextmanager
-    def _copying(self, what: str) -> t.Iterator[None]:
-        try:
-            yield
-        except (BackupError, StoreError, FileError) as exc:
-            if exc.error not in _SKIPPED:
-                raise
-            text = f"Cannot copy the {what} from {self._source.address} to {self._target.address}. {exc}"
-            self.warnings.append(Note("repository_not_written", text, cause="record"))
+    def _copying(self, what: str) -> t.ContextManager[None]:
+        text = f"Cannot copy the {what} from {self._source.address} to {self._target.address}."
+        return optional_record(text, self.warnings)
+
+
+@contextlib.contextmanager
+def optional_record(failure: str, warnings: list[Note]) -> t.Iterator[None]:
+    """Turn the error of a damaged or forbidden record into a warning that begins with `failure`."""
+    try:
+        yield
+    except (BackupError, StoreError, FileError) as exc:
+        if exc.error not in _SKIPPED:
+            raise
+        warnings.append(Note("repository_not_written", f"{failure} {exc}", cause="record"))
 
 
 def _holds_for_copies(result: Json) -> bool:

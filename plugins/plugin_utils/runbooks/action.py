@@ -94,14 +94,19 @@ class RunbookAction(CheckedAction):
         found.update(plain(paths or {}), verb=str(args["verb"]), kubernetes=plain(args.get("kubernetes") or {}))
         return t.cast("ClusterVariables", found)
 
+    def has_default(self, name: str, task_vars: Json) -> bool:
+        """Whether the role has this variable, and the user has not set it."""
+        options = self._task.args["options"]
+        return name in options and str(task_vars.get(name)) == str(options[name].get("default"))
+
     def resolve_paths(self, own: t.Mapping[str, t.Any], task_vars: Json) -> tuple[dict[str, str], list[str], str]:
         """The path variables that get another value, warnings about them, and why the host could not be asked."""
         verb = str(self._task.args["verb"])
         paths, warnings = directories.from_user_directory(verb, own) if self.from_user_directory else ({}, [])
         unset = [
             name.removeprefix(f"{verb}_")
-            for name, option in self._task.args["options"].items()
-            if str(task_vars.get(name)) == str(option.get("default"))
+            for name in self._task.args["options"]
+            if self.has_default(name, task_vars)
             and directories.shared_name(verb, name.removeprefix(f"{verb}_")) not in task_vars
         ]
         try:
@@ -227,18 +232,18 @@ def own_variables(verb: str, given: t.Any, options: t.Any) -> Json:
     return {name.removeprefix(f"{verb}_"): value for name, value in found.items()}
 
 
-def refusal(verb: str, given: t.Any, options: t.Any) -> str:
-    """What is wrong with the variables of a role, as a sentence; empty if nothing is."""
+def refusal(verb: str, given: t.Any, options: t.Any, *, discovers: bool = False) -> str:
+    """What is wrong with the variables of a role; empty if nothing is. `discovers`: a directory adds accounts."""
     arguments = read_options(plain(options), plain(given), f"{verb}_")
     known = {name: value for name, value in arguments.read.items() if value is not None}
     errors = arguments.errors or ArgumentSpecValidator(plain(options)).validate(known).error_messages
     if errors:
         return " ".join(f"{error.rstrip('.')}." for error in errors)
     accounts, system = f"{verb}_accounts", f"{verb}_system"
-    if verb in _NEED_ACCOUNTS and not known.get(accounts):
+    if verb in _NEED_ACCOUNTS and not (known.get(accounts) or discovers):
         return (
             f"{accounts} is empty. List each account with its name and connection options, or set "
-            "jetstream_accounts for all runbooks."
+            "jetstream_accounts or jetstream_credentials_dir for all runbooks."
         )
     if verb.startswith(_SITES) and not known.get(f"{verb}_site"):
         return f"{verb}_site is empty. Set it to the standby site's connection options, or set jetstream_site."

@@ -34,12 +34,13 @@ from .report import (
     result_entry,
     sentence_of,
 )
-from .shared import comparison, loss, strays, verdict
+from .shared import comparison, coverage, loss, strays, verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
 from .shared.repository import account_names, full_backups, listed_name, sets_for_names
 from .shared.results import (
     AccountBackup,
+    Accounts,
     BackedUpStream,
     Backups,
     BackupSet,
@@ -102,6 +103,8 @@ class Registered(t.TypedDict, total=False):
     copied: list[Copy]
     thinned: list[Prune]
     pruned: list[Prune]
+    recorded: list[Accounts]
+    old_records: list[Accounts]
 
 
 class Part(t.TypedDict, total=False):
@@ -134,6 +137,11 @@ class Decision(BaseDecision, total=False):
     into: list[list[str]]
     #: The accounts that keep all their sets in this run.
     unpruned: list[str]
+    #: The names of the accounts with streams by ID, and the repositories that get the account records from the servers.
+    with_streams: dict[str, str]
+    record_in: list[str]
+    #: The retention rules for those records, by repository.
+    keep_records: dict[str, Keep]
 
 
 class Facts(BaseFacts, total=False):
@@ -160,6 +168,8 @@ class Facts(BaseFacts, total=False):
     copies: list[CopyRun]
     old_copies: list[PruneRun]
     seen: Listings
+    recorded: list[Accounts]
+    old_records: list[Accounts]
     decision: ReadOnly[Decision]
 
 
@@ -174,13 +184,18 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     own = _read_variables(own, facts)
     asked = [*own["emptied"], *(str(one).rpartition(" > ")[0] for one in own["given_up"])]
     facts["called"] = sets_for_names(ask, own, asked, names)
-    decision = decide(facts)
+    decision: Decision = {**decide(facts), "record_in": [], "with_streams": {}}
+    rules = {**{str(one["dest"]): one.get("keep") for one in own["copies"]}, facts["repository"]: facts["keep"]}
+    decision["keep_records"] = {place: keep for place, keep in rules.items() if keep}
     if own["system"]:
         # An account hears only the leader of a stream. The system account hears each copy.
-        seen = ask(CLUSTER_INFO, {"streams": False, "sample_interval": comparison.BRIEF}, own["system"])
+        seen = ask(CLUSTER_INFO, {"streams": "summary", "sample_interval": comparison.BRIEF}, own["system"])
         kept = {key: value for key, value in seen.items() if key in _OF_CLUSTER}
         facts["cluster"] = t.cast("Picture", kept)
         facts.update({"streams": own["streams"], "exclude": own["exclude"], "saved_in": strays.place(own)})
+        if seen.get("scope") == "cluster":
+            decision["record_in"] = [facts["repository"], *facts.get("others", ())]
+            decision["with_streams"] = coverage.with_streams(seen)
     left_out = _excluded(facts)
     into = [[place, name] for place in (facts["repository"], *facts.get("others", ())) for name in names]
     # The last backup can already be from the incomplete leader.
@@ -349,6 +364,7 @@ def take_results(facts: Facts, done: Registered) -> None:
     """Add `runs`: the backup of each account, and the removal of its old sets; `copies`, one for each place; and
     `old_copies`, one for each account at a place with rules.
     """
+    facts.update({"recorded": done.get("recorded", []), "old_records": done.get("old_records", [])})
     facts["copies"] = [{"place": loop_item(one, "__backup_place"), "result": one} for one in done["copied"]]
     own = [one for one in done["backed"] if loop_item(one, "__backup_into")[0] not in facts.get("others", ())]
     for place in facts.get("others", ()):
@@ -424,10 +440,12 @@ def _not_compared(facts: Facts) -> str:
 def conclude(facts: Facts) -> Draft:
     """The report."""
     report = _draft(facts)
+    coverage.add_to_report(report, facts.get("recorded", ()), facts.get("old_records", ()))
     unchecked = []
     if why := _not_compared(facts):
         report["warnings"].insert(0, f"Cannot compare the replicas with their stream leaders: {why}")
         unchecked.append(verdict.because("whether the replicas match their leaders", why))
+        unchecked.append("whether every account is backed up")
     reasons = filter(None, map(loss.unreadable, (facts.get("seen") or {}).get("results") or ()))
     unchecked += [verdict.because("the newest backup sets", one) for one in reasons]
     behind = _places_behind(facts.get("copies") or (), facts.get("old_copies") or ()) if report.get("failure") else ""

@@ -24,25 +24,34 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states
     remaining,
 )
 
-from .report import Draft, Json, Loss, Warnings, sentence_of
-from .shared import cluster, comparison, drafts, restoring, saved_state
+from .report import Draft, Json, Loss, Step, Warnings, result_entry, sentence_of
+from .shared import account_jwts, cluster, comparison, coverage, drafts, restoring, saved_state, verdict
 from .shared.facts import RestoreRun, Source
-from .shared.modules import CLUSTER_INFO, Ask, has_failed, ran
-from .shared.repository import state_of, time_span
+from .shared.modules import ACCOUNTS, CLUSTER_INFO, Ask, checked, has_failed, ran
+from .shared.repository import state_of, store_options, time_span
 from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, SourceBackup
-from .shared.results import Backup, Picture, Server
+from .shared.results import Accounts, Backup, Picture, Restore, Server
 from .shared.runbook import Runbook
+
+_MOST_NAMES = 30
 
 
 class Variables(RestoreVariables, total=False):
     confirm: str
     safety_path: str
+    push_accounts: list[str]
+    ignore_accounts: list[str]
 
 
 class Facts(RestoreFacts, total=False):
     confirm: str
     #: The last picture of the lost cluster.
     picture: Picture
+    push_accounts: list[str]
+    ignore_accounts: list[str]
+    #: The logins and the resolver compared with the repository, and the result of the push.
+    tenants: Accounts
+    pushed: Accounts
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
@@ -52,9 +61,78 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "confirm": own["confirm"]})
     facts["picture"] = saved_state.read(ask, own)
     facts["cluster"] = ask(CLUSTER_INFO, {"given_up": own["given_up"]})
+    _require_target(facts["cluster"])
+    facts.update({"push_accounts": own["push_accounts"], "ignore_accounts": own["ignore_accounts"]})
+    request = {
+        "operation": "plan",
+        "repository": own["repository"],
+        "accounts": own["accounts"],
+        "push": own["push_accounts"],
+    }
+    facts["tenants"] = checked(ask(ACCOUNTS, {**own["system"], **request, **store_options(own)}))
+    facts["blocked"] = _without_backups(facts)
     # An empty value would hide the environment variable of the module.
     options = {"safety_path": own["safety_path"]} if own.get("safety_path") else {}
-    return restoring.preview(ask, own, facts, decide, {**options, **own["options"]})
+    return restoring.preview(ask, own, facts, decide, {**options, **own["options"]}, lambda one: _predict(facts, one))
+
+
+def _require_target(picture: Picture) -> str:
+    name = target_name(picture)
+    if picture.get("meta"):
+        cluster.need_quorum(picture)
+    return name
+
+
+def _directories(facts: Facts) -> dict[str, str]:
+    """The repository directory of each account that has one. Its name counts only if no directory has its ID."""
+    logins, owners = (tenants := facts.get("tenants", {})).get("logins", {}), tenants.get("owners", {})
+    ids = {one["id"] for one in logins.values() if one["id"]}
+    stored = {account_of(one, facts["accounts"]) for one in facts.get("stored") or ()}
+    found = {}
+    for name in facts["accounts"]:
+        login = logins.get(name, {})
+        if login.get("directory") or (name in stored and owners.get(name) not in ids - {login.get("id")}):
+            found[name] = login.get("directory") or name
+    return found
+
+
+def _without_backups(facts: Facts) -> dict[str, str]:
+    """The accounts that should have backups and have none, each with the reason."""
+    logins, directories = facts["tenants"]["logins"], _directories(facts)
+    why = (
+        f"The account has no backup in {facts['repository']}. If it is newer than the last backup, recreate it and "
+        "run a backup, or list it in jetstream_ignore_accounts."
+    )
+    return {
+        name: login["problem"] or why
+        for name, login in logins.items()
+        if name not in directories and {name, login["id"]}.isdisjoint(facts["ignore_accounts"])
+    }
+
+
+def _predict(facts: Facts, source: Source) -> Restore | None:
+    """The preview for an account that cannot log in, or only after the push."""
+    tenants, name = facts["tenants"], source["into"]
+    absent = account_jwts.absent(tenants, name)
+    if why := tenants["logins"][name]["problem"] or (absent and not absent["push"] and account_jwts.explain(absent)):
+        return {"failed": True, "msg": why}
+    if not absent:
+        return None
+    backups = restoring.backups_of(facts, variable="cluster_loss_streams")
+    return {
+        "streams": [
+            {
+                "stream": one["stream"],
+                "status": "would_create",
+                "path": one["path"],
+                "messages": one["messages"],
+                "last_seq": one["last_seq"],
+                "consumers": len(one["consumers"]),
+            }
+            for one in backups
+            if one["into"] == name
+        ]
+    }
 
 
 def decide(facts: Facts) -> RestoreDecision:
@@ -64,9 +142,7 @@ def decide(facts: Facts) -> RestoreDecision:
     with `previews`, the plan and whether it is confirmed.
     """
     picture = ran(facts.get("cluster"))
-    name = target_name(picture)
-    if picture.get("meta"):
-        cluster.need_quorum(picture)
+    name, tenants = _require_target(picture), facts.get("tenants", {})
     if "infos" not in facts:
         return {"target": name, "sources": _sources(facts), "plan": [], "confirmed": False}
     backups = restoring.backups_of(facts, variable="cluster_loss_streams")
@@ -78,6 +154,7 @@ def decide(facts: Facts) -> RestoreDecision:
         for one in _left_out(facts)
     ]
     decision: RestoreDecision = {
+        "push": [one["id"] for one in account_jwts.to_push(tenants)],
         "target": name,
         "sources": sources,
         "evidence": _evidence(picture, backups, facts),
@@ -89,14 +166,10 @@ def decide(facts: Facts) -> RestoreDecision:
         return decision
     previews = facts["previews"]
     failures = restoring.failures_of(previews)
-    plan = restoring.plan_of(previews, backups)
-    if failures and not plan:
-        raise InputError(f"Nothing was changed. {restoring.describe_failure(*failures[0])}")
-    for run in previews:
-        if has_failed(run["result"]) and not restoring.streams_of(run):
-            raise InputError(
-                f"Nothing was changed. Cannot restore account {run['source']['into']}: {sentence_of(run['result'])}"
-            )
+    plan = [*account_jwts.steps(tenants), *restoring.plan_of(previews, backups)]
+    if (failures or facts.get("blocked")) and not plan:
+        causes = [_describe_blocked(facts), *(restoring.describe_failure(*one) for one in failures[:1])]
+        raise InputError(" ".join(["Nothing was changed.", *filter(None, causes)]))
     warnings += details(
         Note("stream_skipped", f"{one} cannot be restored: {reason}", cause="not_restorable", **located(one))
         for one, reason in failures
@@ -107,9 +180,26 @@ def decide(facts: Facts) -> RestoreDecision:
 
 
 def _left_out(facts: Facts) -> list[str]:
-    """The accounts that have backups, and that the run does not restore."""
-    used = {info["path"].rpartition("/")[2] for info in facts["infos"]["results"]}
-    return sorted(account_of(one) for one in facts.get("stored") or () if one not in used)
+    """The accounts that have backups, and no login. An earlier directory of a renamed account is none of them."""
+    owners, used = facts.get("tenants", {}).get("owners", {}), set(_directories(facts).values())
+    known = {*used, *filter(None, map(owners.get, used)), *facts.get("ignore_accounts", ())}
+    stored = (account_of(one, used) for one in facts.get("stored") or ())
+    return sorted(one for one in stored if known.isdisjoint((one, owners.get(one))))
+
+
+def _uncovered(facts: Facts) -> dict[str, str]:
+    """The accounts that had streams and no login at the last backup."""
+    recorded = facts.get("tenants", {}).get("uncovered", {})
+    return dict(one for one in recorded.items() if set(one).isdisjoint(facts["ignore_accounts"]))
+
+
+def _describe_blocked(facts: Facts) -> str:
+    """The accounts that cannot be restored, with the first reason. The plan has the others."""
+    blocked = facts.get("blocked") or {}
+    if len(blocked) < 2:
+        return "".join(f"Cannot restore account {name}: {why}" for name, why in blocked.items())
+    first = restoring.describe_failure(*min(blocked.items()))
+    return f"Cannot restore {len(blocked)} accounts: {text.listing(sorted(blocked), _MOST_NAMES)}. {first}"
 
 
 def target_name(picture: Picture) -> str:
@@ -134,10 +224,14 @@ def _sources(facts: Facts) -> list[Source]:
         raise InputError(
             "cluster_loss_set and cluster_loss_before are mutually exclusive. Specify a backup set or a point in time."
         )
-    for account in facts["accounts"]:
+    directories = _directories(facts)
+    for account in () if directories else facts["accounts"]:
         variable = "an account in cluster_loss_accounts"
         restoring.check_stored(account, list(facts.get("stored") or ()), str(facts["repository"]), variable)
-    return [{"account": one, "into": one, "stream_name": ""} for one in facts["accounts"]]
+    usable = [name for name in directories if name not in facts.get("blocked", ())]
+    if not usable:
+        raise InputError(f"Nothing was changed. {_describe_blocked(facts) or 'No listed account has a backup.'}")
+    return [{"account": directories[name], "into": name, "stream_name": ""} for name in usable]
 
 
 def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: Json) -> None:
@@ -207,8 +301,71 @@ def _evidence(picture: Picture, backups: t.Sequence[SourceBackup], facts: Facts)
     return evidence
 
 
+def take_results(facts: Facts, done: restoring.Restored) -> None:
+    """Add the push, and the restore of each account."""
+    facts["pushed"] = ran(done.get("pushed"))
+    restoring.take_results(facts, done)
+
+
+def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
+    """Compare the streams with what was known, as the accounts that can log in."""
+    if facts["acted"] and facts["blocked"]:
+        return  # the run fails anyway, and the comparison would wait for their streams
+
+    def connects(name: str) -> bool:
+        absent = account_jwts.absent(facts["tenants"], name)
+        return name in restored and (not absent or (absent["push"] and facts["acted"]))
+
+    restored = _directories(facts).keys() - facts["blocked"].keys()
+    own = {**own, "accounts": [one for one in own["accounts"] if connects(one["name"])]}
+    comparison.compare(ask, own, facts)
+
+
 def conclude(facts: Facts) -> Draft:
-    """The report."""
+    """The report, with the accounts that the run leaves unrestored."""
+    report, tenants, blocked = _conclude_streams(facts), facts.get("tenants", {}), facts.get("blocked", {})
+    skipped: list[Step] = [
+        {"step": "skip", "object": name, "reason": why, "effect": "the run fails after the other accounts"}
+        for name, why in sorted(blocked.items())
+    ]
+    report["warnings"][:0] = [
+        *account_jwts.warnings(tenants),
+        *coverage.warnings(_uncovered(facts), "were not backed up"),
+    ]
+    report["plan"] = [*skipped, *report["plan"]]
+    failed = [
+        result_entry("restore", name, "failed", why) for name, why in sorted(blocked.items()) if report.get("failure")
+    ]
+    report["results"] = [*failed, *account_jwts.results(tenants, facts.get("pushed", {})), *report["results"]]
+    report["details"].update(blocked_accounts=blocked, uncovered_accounts=_uncovered(facts))
+    if blocked and not report.get("failure"):
+        verdict.close(report, broken=[f"cannot restore {text.listing(sorted(blocked), _MOST_NAMES)} (see the plan)"])
+    if request := account_jwts.request(tenants, facts.get("push_accounts", ())):
+        variables = {**restoring.chosen_variables(facts, "cluster_loss"), account_jwts.VARIABLE: request}
+        advice = "# To push the backed-up JWTs, remove any deliberately deleted account from this list, and run:"
+        report["next"] = [*report.get("next", ()), advice, commands.run("cluster_loss", variables)]
+    picture = ran(facts.get("cluster"))
+    dead = cluster.dead_members(picture) if picture.get("meta") and account_jwts.to_push(tenants) else []
+    return verdict.close(
+        report,
+        broken=[coverage.left_broken(_uncovered(facts)), account_jwts.left_broken(tenants)],
+        unchecked=[f"the account JWTs on {text.listing(dead)}"] if dead else [],
+    )
+
+
+def _failure(facts: Facts, runs: t.Sequence[RestoreRun]) -> str:
+    """What a run that has acted could not restore; empty if nothing."""
+    rejected = account_jwts.failures(facts.get("tenants", {}), facts.get("pushed", {}))
+    causes = [f"Cannot push the JWT of {text.listing(rejected)}. {min(rejected.values())}"] if rejected else []
+    causes += [_describe_blocked(facts)] if facts.get("acted") and facts.get("blocked") else []
+    if restoring.failures_of(runs):
+        causes.append(restoring.describe_failures(runs))
+    elif causes:
+        causes.append(f"Restored {text.count(len(restoring.restored(restoring.rows_of(runs, []))), 'stream')}.")
+    return " ".join([*causes, "Fix the cause, and rerun the runbook."]) if causes else ""
+
+
+def _conclude_streams(facts: Facts) -> Draft:
     decision, runs = facts.get("decision", {}), facts.get("runs") or []
     check, plan, again = bool(facts.get("check_mode")), decision.get("plan") or [], _again(facts, decision)
     report: Draft = {"verb": "cluster_loss", "plan": plan, "evidence": decision.get("evidence") or []}
@@ -221,22 +378,20 @@ def conclude(facts: Facts) -> Draft:
     rpo = round(max(ages), 1) if ages else None
     report["details"] = {"target": decision.get("target"), "sources": decision.get("sources"), "rpo_seconds": rpo}
     report["details"]["restored"] = restoring.restored(rows)
-    report["changed"] = any(run["result"].get("changed") for run in runs) or (
-        check and bool(plan) and bool(decision.get("confirmed"))
-    )
+    report["changed"] = any(
+        one.get("changed") for one in (facts.get("pushed", {}), *(run["result"] for run in runs))
+    ) or (check and bool(plan) and bool(decision.get("confirmed")))
     report["lost"] = _lost_since_backup(facts, backups, runs)
-    failures = restoring.failures_of(runs)
-    if facts.get("failure") or failures:
-        report.update(
-            {"acted": bool(runs), "next": cluster.next_after_failure(facts, "cluster_loss", again, acted=bool(runs))}
-        )
-        report["failure"] = facts.get("failure") or (
-            f"{restoring.describe_failures(runs)} Fix the cause, and rerun the runbook."
-        )
+    if failure := facts.get("failure") or _failure(facts, runs):
+        acted = bool(runs or facts.get("pushed"))
+        report.update({"failure": failure, "acted": acted})
+        report["next"] = cluster.next_after_failure(facts, "cluster_loss", again, acted=acted)
         return restoring.close(report, facts, runs)
     number, merges = sum(row["status"] != "skipped" for row in rows), restoring.describe_merges(shown)
     count = text.count(number, "stream")
-    would = f"Would restore {text.count(len(plan), 'stream')} into {decision.get('target')}.{merges}"
+    jwts = len(decision.get("push", ()))
+    first = f"push {text.count(jwts, 'account JWT')} and " if jwts else ""
+    would = f"Would {first}restore {text.count(len(plan) - jwts, 'stream')} into {decision.get('target')}.{merges}"
     if not plan and shown:
         lacking = restoring.lacking(shown)
         same = number - len(lacking)
@@ -325,6 +480,4 @@ def _lost_of(saved: State, backup: Backup | None, live: State | None, at_ns: int
     return [{**entry, "messages": missing, "since": since, "reason": reason}] if missing > 0 else []
 
 
-RUNBOOK = Runbook(
-    look, conclude, take_results=restoring.take_results, look_again=comparison.compare, stats=restoring.STATS
-)
+RUNBOOK = Runbook(look, conclude, take_results=take_results, look_again=look_again, stats=restoring.STATS)

@@ -113,15 +113,20 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             "prune": own["prune"],
         }
     )
-    places, facts["unread"] = _places(ask, str(own["declared"]).rstrip("/"), names, every)
+    optional = () if own["account"] else own.get("discovered", ())
+    places, facts["unread"] = _places(ask, str(own["declared"]).rstrip("/"), names, every, optional)
+    facts["accounts"] = names = list(places)
     facts["seen"] = [_compare(ask, own, name, places[name]) for name in names]
     return decide(facts)
 
 
-def _places(ask: Ask, root: str, accounts: list[str], every: list[str]) -> tuple[dict[str, str], list[str]]:
+def _places(
+    ask: Ask, root: str, accounts: list[str], every: list[str], optional: t.Container[str]
+) -> tuple[dict[str, str], list[str]]:
     """The file or directory with the declaration of each account, and warnings about those that do not count.
 
-    `every`: also the accounts that this run leaves alone. Raises InputError if an account has no declaration.
+    `every`: also the accounts that this run leaves alone. Raises InputError if an account has no declaration,
+    unless it is `optional` and another one has one.
     """
     state = checked(ask(STAT, {"path": root, "follow": True}))["stat"]
     found = files.find(ask, {"paths": [root], "file_type": "any"})["files"] if state.get("isdir") else []
@@ -140,6 +145,8 @@ def _places(ask: Ask, root: str, accounts: list[str], every: list[str]) -> tuple
                 f"{account}: ignored {one} because {first} takes precedence. Combine the two declarations."
                 for one in more
             ]
+        elif account in optional and any(own.values()):
+            warnings.append(f"Skipped account {account}, which has no declaration in {root}.")
         else:
             raise InputError(
                 f"Account {account} has no declaration: neither {root}/{name}.yml nor the directory {root}/{name} "

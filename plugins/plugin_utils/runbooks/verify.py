@@ -9,16 +9,19 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import (
+    CLUSTER_RECORDS,
+    account_directory_name,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, moment
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, ResultEntry, Step, Warnings, module_warnings, result_entry, sentence_of
 from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts
-from .shared.modules import BACKUP_INFO, Ask, checked, has_failed, ran
+from .shared.modules import ACCOUNTS, BACKUP_INFO, Ask, checked, has_failed, path_exists, ran
 from .shared.repository import damaged_newer_sets, store_options
-from .shared.results import Backup, Backups, Moment
+from .shared.results import Accounts, Backup, Backups, Moment
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables
 
@@ -50,14 +53,17 @@ class Variables(BaseVariables, total=False):
 class Facts(BaseFacts, total=False):
     level: str
     seen: Checks
+    records: Accounts
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
     """Gather the facts, and decide."""
     names = [one["name"] for one in own["accounts"]]
-    if not names:
+    if not names or own.get("credentials_dir"):
         sets = checked(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **store_options(own)}))["sets"]
-        names = list(dict.fromkeys(one["account"] for one in sets))
+        names = list(dict.fromkeys([*names, *(one["account"] for one in sets)]))
+    if store_options(own) or path_exists(ask, f"{own['repository']}/{CLUSTER_RECORDS}"):
+        facts["records"] = ask(ACCOUNTS, {"operation": "verify", "repository": own["repository"], **store_options(own)})
     facts.update({"accounts": names, "repository": own["repository"], "level": own["level"]})
     return decide(facts)
 
@@ -92,6 +98,16 @@ def _errors(backup: Backup) -> str:
     errors = [one for one in backup.get("problems") or () if one.get("severity") == "error"]
     by_file = {one.get("place", one["message"]): one["message"] for one in errors}
     return "; ".join(list(by_file.values())[:3]) or "the backup is invalid"
+
+
+def _add_records(records: Accounts, results: list[ResultEntry], bad: list[str], unchecked: list[str]) -> None:
+    if records.get("error") in _NOT_READ:
+        unchecked.append(verdict.because("the account JWTs", sentence_of(records)))
+    elif has_failed(records):
+        bad.append(sentence_of(records))
+        results.append(result_entry("check", "account JWTs", "failed", sentence_of(records)))
+    elif records.get("jwts"):
+        results.append(result_entry("check", "account JWTs", "done", count(records["jwts"], "account")))
 
 
 def conclude(facts: Facts) -> Draft:
@@ -142,8 +158,9 @@ def conclude(facts: Facts) -> Draft:
         if since := _unbroken_since(found, newest[0]["set"]):
             streams = count(len(since), "stream")
             evidence.append(f"{account}: {streams} can be restored to any point in time since {moment(max(since))}.")
-    report.update({"results": results, "evidence": evidence})
     unchecked = [verdict.because(count(left, "backup"), "time limit reached")] if left else []
+    _add_records(ran(facts.get("records")), results, bad, unchecked)
+    report.update({"results": results, "evidence": evidence})
     if left:
         warnings.append(f"Reached the time limit with {count(left, 'backup')} not verified. The next run starts there.")
     report["warnings"] = warnings

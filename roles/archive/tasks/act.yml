@@ -20,7 +20,7 @@
     lock_mode: "{{ __archive_entry.lock_mode | default(omit) }}"
     take_over: "{{ __archive_entry.take_over | default(omit) }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ (archive_accounts | natsops.jetstream.account(__common_plan.decision.account)) if archive_accounts else {} }}"
+    group/natsops.jetstream.jetstream: "{{ (common_accounts | natsops.jetstream.account(__common_plan.decision.account)) if common_accounts else {} }}"
   register: __archive_followed
   vars:
     __archive_into: "{{ __common_plan.facts.repository | regex_replace('/+$', '') }}"

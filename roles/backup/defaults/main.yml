@@ -1,6 +1,7 @@
 ---
 backup_accounts: "{{ jetstream_accounts | default([]) }}"
 backup_system: "{{ jetstream_system | default({}) }}"
+backup_ignore_accounts: "{{ jetstream_ignore_accounts | default([]) }}"
 backup_path: ""
 backup_repository: "{{ backup_path or jetstream_repository | default('/var/backups/nats') }}"
 backup_streams: ["*"]

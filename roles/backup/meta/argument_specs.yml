@@ -21,9 +21,17 @@ argument_specs:
           - >-
             Connection options with system account credentials, used to compare each stream's replicas. If the leader is
             missing messages that another replica has, the stream fails and keeps its previous backup.
+          - They also let the run back up the account JWTs, and report accounts that have streams, but no credentials.
         type: raw
         default: "{{ jetstream_system | default({}) }}"
         version_added: 1.1.0
+      backup_ignore_accounts:
+        description:
+          - Names or IDs of accounts that need no backup. The run does not warn if they have streams, but no credentials.
+        type: list
+        elements: str
+        default: "{{ jetstream_ignore_accounts | default([]) }}"
+        version_added: 1.3.0
       backup_path:
         description:
           - >-

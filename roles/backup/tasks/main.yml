@@ -8,6 +8,8 @@
     common_verb: backup
     common_done:
       backed: "{{ __backup_backed.results }}"
+      recorded: "{{ __backup_recorded.results | default([]) }}"
+      old_records: "{{ __backup_old_records.results | default([]) if 'prune' in __common_plan.steps else [] }}"
       copied: "{{ __backup_copied.results | default([]) if 'copy' in __common_plan.steps else [] }}"
       thinned: "{{ __backup_thinned.results | default([]) if 'prune' in __common_plan.steps else [] }}"
       pruned: "{{ __backup_pruned.results | default([]) if 'prune' in __common_plan.steps else [] }}"

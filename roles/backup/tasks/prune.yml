@@ -56,3 +56,21 @@
       {{ __backup_backed.results | rejectattr('error', 'defined') | selectattr('set', 'defined') | selectattr('set')
       | selectattr('__backup_into.0', 'eq', __common_plan.facts.repository) }}
     __backup_entry: "{{ backup_copies | selectattr('dest', 'eq', __common_plan.facts.repository) | first | default({}) }}"
+
+- name: Prune old account records
+  natsops.jetstream.runbook_accounts:
+    operation: prune
+    repository: "{{ __backup_place }}"
+    keep: "{{ __common_plan.decision.keep_records[__backup_place] }}"
+    store: "{{ __backup_entry.store | default(backup_store, true) }}"
+    lock_days: "{{ __backup_entry.lock_days | default(omit) }}"
+  register: __backup_old_records
+  loop: "{{ (__backup_saved + __backup_sent) | select('in', __common_plan.decision.keep_records) | list if __backup_saved else [] }}"
+  loop_control:
+    loop_var: __backup_place
+  failed_when: false
+  vars:
+    __backup_saved: >-
+      {{ __backup_recorded.results | selectattr('prunable', 'defined') | selectattr('prunable') | map(attribute='__backup_into.0') | list }}
+    __backup_sent: "{{ __backup_copied.results | default([]) | rejectattr('error', 'defined') | map(attribute='__backup_place') | list }}"
+    __backup_entry: "{{ backup_copies | selectattr('dest', 'eq', __backup_place) | first | default({}) }}"

@@ -1,8 +1,10 @@
 ---
 cluster_loss_system: "{{ jetstream_system | default({}) }}"
 cluster_loss_accounts: "{{ jetstream_accounts | default([]) }}"
+cluster_loss_ignore_accounts: "{{ jetstream_ignore_accounts | default([]) }}"
 cluster_loss_repository: "{{ jetstream_repository | default('/var/backups/nats') }}"
 cluster_loss_confirm: ""
+cluster_loss_push_accounts: []
 cluster_loss_set: ""
 cluster_loss_planned_sets: "{{ natsops_cluster_loss.planned_sets | default({}) if common_job | default('') == 'approved' else {} }}"
 cluster_loss_before: ""

@@ -7,6 +7,8 @@ argument_specs:
         Use this role after the total loss of a cluster. It checks that the new cluster has capacity for the backups. It
         then restores every account, origin streams before mirrors and sourcing streams, and verifies the streams
         against the backups.
+      - In operator mode, it first pushes the backed-up account JWTs to an empty resolver.
+      - An account that cannot be restored does not block the others. The run then fails, and names it.
       - The report lists the restored streams, the age of their backups, and any data loss.
       - If the run is interrupted, run it again to resume.
       - Without O(cluster_loss_confirm), the role only shows the plan.
@@ -21,6 +23,13 @@ argument_specs:
           - Accounts to restore, each with C(name) and connection options.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
+      cluster_loss_ignore_accounts:
+        description:
+          - Names or IDs of accounts that need no backup. The run does not report that they have none.
+        type: list
+        elements: str
+        default: "{{ jetstream_ignore_accounts | default([]) }}"
+        version_added: 1.3.0
       cluster_loss_repository:
         description:
           - Backup repository, with one subdirectory of backup sets per account.
@@ -34,6 +43,14 @@ argument_specs:
             run only shows the plan.
         type: str
         default: ""
+      cluster_loss_push_accounts:
+        description:
+          - Names or IDs of accounts whose backed-up JWTs are pushed, or V(*) for all accounts of the last backup.
+          - A resolver that has only the system account gets them without this variable. A newer JWT is never replaced.
+        type: list
+        elements: str
+        default: []
+        version_added: 1.3.0
       cluster_loss_set:
         description:
           - Backup set to restore in each account, by name or as V(latest). Defaults to the latest set.

@@ -9,4 +9,5 @@
   vars:
     common_verb: cluster_loss
     common_done:
-      restored: "{{ __common_restored_accounts.results + __common_restored_stream.results }}"
+      restored: "{{ __common_restored_accounts.results | default([]) }}"
+      pushed: "{{ __cluster_loss_pushed | default({}) }}"

@@ -45,11 +45,6 @@ argument_specs:
         description: Connection options with system account credentials. Empty if none are configured.
         type: dict
         required: true
-      common_accounts:
-        description: Accounts, each with C(name) and connection options.
-        type: list
-        elements: dict
-        required: true
       common_place:
         description: Settings for reading a repository in an object store (C(store), C(identity_file) and C(identity_command)).
         type: dict

@@ -6,6 +6,9 @@
     # A required variable may be missing. The plan says so, or takes its alias.
     common_set: "{{ query('ansible.builtin.varnames', '^' ~ common_verb ~ '_') | select('in', common_options) | list }}"
     common_given: "{{ dict(common_set | zip(query('ansible.builtin.vars', *common_set))) }}"
+    common_accounts: >-
+      {{ query('ansible.builtin.vars', common_verb ~ '_accounts') | first | default([], true)
+      + __common_plan.discovered.accounts | default([]) }}
   block:
     - name: Read the AWX job variables
       ansible.builtin.import_tasks: "{{ 'job' if common_job | default('') else 'no_job' }}.yml"
@@ -17,6 +20,7 @@
         options: "{{ common_options }}"
         hooks: "{{ jetstream_hooks | default([]) }}"
         kubernetes: "{{ jetstream_kubernetes | default({}) }}"
+        credentials_dir: "{{ jetstream_credentials_dir | default('') }}"
       register: __common_plan
 
     - name: Execute the plan

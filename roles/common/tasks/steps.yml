@@ -24,5 +24,6 @@
     kubernetes: "{{ jetstream_kubernetes | default({}) }}"
     decision: "{{ __common_plan.decision }}"
     paths: "{{ __common_plan.paths }}"
+    discovered: "{{ __common_plan.discovered }}"
     identities: "{{ __common_identities.results | default([]) }}"
   register: __common_steps

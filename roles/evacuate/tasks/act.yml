@@ -18,7 +18,7 @@
 - name: Move the streams to other servers
   natsops.jetstream.jetstream_peer_evacuate:
     peers: "{{ __common_plan.decision.servers }}"
-    accounts: "{{ evacuate_accounts }}"
+    accounts: "{{ common_accounts }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     only_copies: "{{ __common_plan.decision.action == 'step_down' }}"
     wait_timeout: "{{ evacuate_wait_timeout }}"
@@ -33,7 +33,7 @@
     stream: "{{ __evacuate_stream.stream }}"
     preferred: "{{ __evacuate_stream.successor | default(omit) }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ evacuate_accounts | natsops.jetstream.account(__evacuate_stream.account, evacuate_system, __evacuate_ids) }}"
+    group/natsops.jetstream.jetstream: "{{ common_accounts | natsops.jetstream.account(__evacuate_stream.account, evacuate_system, __evacuate_ids) }}"
   register: __evacuate_stepped_streams
   until: __evacuate_stepped_streams.leader | default('') not in __common_plan.decision.servers
   retries: 40

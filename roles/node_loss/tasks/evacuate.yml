@@ -2,7 +2,7 @@
 - name: Move the replicated streams to running servers
   natsops.jetstream.jetstream_peer_evacuate:
     peer: "{{ __common_plan.decision.server }}"
-    accounts: "{{ node_loss_accounts }}"
+    accounts: "{{ common_accounts }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     store: "{{ node_loss_store or omit }}"
     identity_file: "{{ node_loss_identity_file or omit }}"

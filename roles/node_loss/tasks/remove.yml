@@ -15,7 +15,7 @@
     identity_file: "{{ node_loss_identity_file or omit }}"
     identity_command: "{{ node_loss_identity_command or omit }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ node_loss_accounts | natsops.jetstream.account(item, node_loss_system) }}"
+    group/natsops.jetstream.jetstream: "{{ common_accounts | natsops.jetstream.account(item, node_loss_system) }}"
   register: __node_loss_held
   loop: "{{ __common_plan.decision.streams | list }}"
 
@@ -23,7 +23,7 @@
   natsops.jetstream.jetstream_peer_remove:
     peer: "{{ __common_plan.decision.server }}"
     accept_loss_of: "{{ __common_plan.decision.accepted }}"
-    accounts: "{{ node_loss_accounts }}"
+    accounts: "{{ common_accounts }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"
     store: "{{ node_loss_store or omit }}"

@@ -8,9 +8,9 @@
     identity_file: "{{ node_loss_identity_file or omit }}"
     identity_command: "{{ node_loss_identity_command or omit }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ node_loss_accounts | natsops.jetstream.account(item, node_loss_system) }}"
+    group/natsops.jetstream.jetstream: "{{ common_accounts | natsops.jetstream.account(item, node_loss_system) }}"
   register: __node_loss_recovered
   failed_when:
     - __node_loss_recovered.error is defined
     - __node_loss_recovered.error != 'path_not_found'
-  loop: "{{ node_loss_accounts | map(attribute='name') | list }}"
+  loop: "{{ common_accounts | map(attribute='name') | list }}"

@@ -27,12 +27,12 @@
     identity_file: "{{ quorum_loss_identity_file or omit }}"
     identity_command: "{{ quorum_loss_identity_command or omit }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ quorum_loss_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"
+    group/natsops.jetstream.jetstream: "{{ common_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"
   register: __quorum_loss_held
   failed_when:
     - __quorum_loss_held.error is defined
     - __quorum_loss_held.error != 'path_not_found'
-  loop: "{{ quorum_loss_accounts | map(attribute='name') | list }}"
+  loop: "{{ common_accounts | map(attribute='name') | list }}"
 
 - name: Remove the dead servers
   natsops.jetstream.jetstream_peer_remove:
@@ -40,7 +40,7 @@
     # Without a leader the plan cannot list the losses, and says so.
     accept_data_loss: "{{ not __common_plan.decision.led }}"
     accept_loss_of: "{{ __common_plan.decision.accepted }}"
-    accounts: "{{ quorum_loss_accounts }}"
+    accounts: "{{ common_accounts }}"
     # The saved cluster state covers accounts without a login. A plan that lists losses must have had the same sources.
     last_picture: "{{ (quorum_loss_last_picture if __common_plan.decision.led else __common_plan.facts.last_picture) or omit }}"
     wait_timeout: "{{ quorum_loss_wait_timeout }}"

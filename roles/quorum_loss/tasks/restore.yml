@@ -9,9 +9,9 @@
     identity_file: "{{ quorum_loss_identity_file or omit }}"
     identity_command: "{{ quorum_loss_identity_command or omit }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ quorum_loss_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"
+    group/natsops.jetstream.jetstream: "{{ common_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"
   register: __quorum_loss_recovered
   failed_when:
     - __quorum_loss_recovered.error is defined
     - __quorum_loss_recovered.error != 'path_not_found'
-  loop: "{{ quorum_loss_accounts | map(attribute='name') | list }}"
+  loop: "{{ common_accounts | map(attribute='name') | list }}"

@@ -9,7 +9,7 @@
     identity_command: "{{ quorum_loss_identity_command or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: >-
-      {{ quorum_loss_accounts | natsops.jetstream.account(__quorum_loss_stream.account, quorum_loss_system, __quorum_loss_ids) }}
+      {{ common_accounts | natsops.jetstream.account(__quorum_loss_stream.account, quorum_loss_system, __quorum_loss_ids) }}
   register: __quorum_loss_saved
   # A problem of this host or the store can be corrected, so it stops the run. A server that cannot give a snapshot must not prevent the rescue.
   failed_when: __quorum_loss_saved.fatal or __quorum_loss_saved.error | default('') is match('path_|no_space|file_|locked|store_|wrong_key')

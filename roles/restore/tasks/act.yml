@@ -5,7 +5,6 @@
     tasks_from: restore
     rolespec_validate: false
   vars:
-    common_accounts: "{{ restore_accounts }}"
     common_system: "{{ restore_system }}"
     common_place:
       store: "{{ restore_store }}"

@@ -34,7 +34,7 @@
     identity_file: "{{ salvage_identity_file or omit }}"
     identity_command: "{{ salvage_identity_command or omit }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ salvage_accounts | natsops.jetstream.account(item, salvage_system) }}"
+    group/natsops.jetstream.jetstream: "{{ common_accounts | natsops.jetstream.account(item, salvage_system) }}"
   register: __salvage_held
   failed_when:
     - __salvage_held.error is defined
@@ -46,7 +46,7 @@
   natsops.jetstream.jetstream_peer_remove:
     peer: "{{ __common_plan.decision.server }}"
     accept_loss_of: "{{ __common_plan.decision.accepted }}"
-    accounts: "{{ salvage_accounts }}"
+    accounts: "{{ common_accounts }}"
     wait_timeout: "{{ salvage_wait_timeout }}"
   register: __salvage_removed
   when: __common_plan.decision.action == 'remove'
@@ -59,7 +59,7 @@
     identity_file: "{{ salvage_identity_file or omit }}"
     identity_command: "{{ salvage_identity_command or omit }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ salvage_accounts | natsops.jetstream.account(item, salvage_system) }}"
+    group/natsops.jetstream.jetstream: "{{ common_accounts | natsops.jetstream.account(item, salvage_system) }}"
   register: __salvage_recovered
   failed_when:
     - __salvage_recovered.error is defined

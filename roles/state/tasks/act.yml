@@ -6,7 +6,7 @@
     identity_file: "{{ state_identity_file or omit }}"
     identity_command: "{{ state_identity_command or omit }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ (state_accounts | natsops.jetstream.account(state_apply.account)) if state_accounts else {} }}"
+    group/natsops.jetstream.jetstream: "{{ (common_accounts | natsops.jetstream.account(state_apply.account)) if common_accounts else {} }}"
     natsops.jetstream.jetstream_account_apply: "{{ state_apply.options }}"
   register: __state_applied
   loop: "{{ __common_plan.decision.applies }}"

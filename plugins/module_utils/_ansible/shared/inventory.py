@@ -48,12 +48,9 @@ from ..._repository.local.merge_log import Merges
 from ..._repository.local.sets import LATEST, BackupSet, sets_of
 from ..._repository.manifest import Manifest, load_manifest
 from ..._snapshot.states import Key, State, of_backup
-from ..argspec import OPENS, OTHER_CONNECTION, ArgumentSpec
+from ..argspec import ACCOUNTS, OPENS, ArgumentSpec
 from ..module import Context
 
-# The environment is for the system account, so it does not count here.
-_ACCOUNT = {"name": {"type": "str", "required": True}, **OTHER_CONNECTION}
-ACCOUNTS = ArgumentSpec({"accounts": {"type": "list", "elements": "dict", "options": _ACCOUNT}})
 LAST_PICTURE = ArgumentSpec({"last_picture": {"type": "path"}, **OPENS})
 #: After these seconds, the servers list a new stream.
 _PAUSE = 2.0

@@ -69,12 +69,16 @@ def store_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False
     return store
 
 
+def account_folders(store: Store) -> list[str]:
+    """Runbooks make directories with these names. Whoever can write there could choose a name such as ".."."""
+    return sorted(one for one in store.folders() if not wrong_in_name(one))
+
+
 def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, list[tuple[str, list[SetHead]]]]:
     """The accounts at an address, with their sets. It may also be the address of one account. Raises PathError."""
     address = address.rstrip("/")
     store = store_at(address, params)
-    # Runbooks make directories with these names. Whoever can write there could choose a name such as "..".
-    folders = sorted(one for one in store.folders() if not wrong_in_name(one))
+    folders = account_folders(store)
     above, _slash, name = address.rpartition("/")
     if "sets" in folders:
         store, folders = store_at(above, params), [name]
@@ -91,7 +95,7 @@ def newest_set(store: Store, account: str = "") -> StoredSet | None:
     """The set that shows how to encrypt: the account's newest, or else that of any, preferably an encrypted one."""
     if account and (own := newest_readable(store, account)):
         return own
-    newest = (newest_readable(store, one) for one in sorted(store.folders()) if not wrong_in_name(one))
+    newest = (newest_readable(store, one) for one in account_folders(store))
     return max(filter(None, newest), key=lambda one: (bool(one.recipients), one.name), default=None)
 
 

@@ -34,7 +34,7 @@ from . import files, given_up, verdict
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
 from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, checked, has_failed
 from .repository import damaged_newer_sets, store_options
-from .results import Backup, Backups, BackupSet, Merge, Moment, Restore, RestoredStream
+from .results import Accounts, Backup, Backups, BackupSet, Merge, Moment, Restore, RestoredStream
 from .variables import ClusterVariables, connection_of
 
 if t.TYPE_CHECKING:
@@ -82,6 +82,7 @@ _MEANING: Json = {
     "stream_name": "",
     "on_conflict": "fail",
     "options": {},
+    "push_accounts": [],
 }
 #: What the plan of an AWX workflow passes on to the approved job.
 STATS: Json = {"sources": [], "planned_sets": {}}
@@ -131,6 +132,8 @@ class RestoreDecision(BaseDecision, total=False):
     sources: list[Source]
     restores: list[RestoreCall]
     target: str
+    #: The IDs of the accounts whose JWTs are pushed first.
+    push: list[str]
     missing: list[str]
     backups: int
 
@@ -149,6 +152,8 @@ class RestoreFacts(ClusterFacts, total=False):
     #: For each source: its backups, and its restore in check mode.
     infos: Infos
     previews: list[RestoreRun]
+    #: Only if the run restores the other accounts anyway: why an account cannot be restored.
+    blocked: dict[str, str]
     decision: ReadOnly[RestoreDecision]
 
 
@@ -156,6 +161,7 @@ class Restored(t.TypedDict, total=False):
     """What the tasks of the role registered."""
 
     restored: list[Restore]
+    pushed: Accounts
 
 
 class Row(t.TypedDict, total=False):
@@ -199,11 +205,24 @@ def add_stored(ask: Ask, own: RestoreVariables, facts: RestoreFacts) -> None:
 
 
 def preview(
-    ask: Ask, own: RestoreVariables, facts: F, decide: t.Callable[[F], RestoreDecision], options: Json
+    ask: Ask,
+    own: RestoreVariables,
+    facts: F,
+    decide: t.Callable[[F], RestoreDecision],
+    options: Json,
+    predict: t.Callable[[Source], Restore | None] = lambda _source: None,
 ) -> RestoreDecision:
-    """The decision after a look at the sets, and after a restore in check mode."""
+    """The decision after a look at the sets, and after a restore in check mode.
+
+    `predict` stands in for that restore if an account cannot connect yet.
+    """
     facts["sources"] = decide(facts)["sources"]
     chosen = {source["account"]: _choose(ask, own, source["account"]) for source in facts["sources"]}
+    if "blocked" in facts:
+        unusable = {account: sentence_of(info) for account, (_own, info) in chosen.items() if has_failed(info)}
+        facts["blocked"].update({one["into"]: why for one in facts["sources"] if (why := unusable.get(one["account"]))})
+        facts["sources"] = decide(facts)["sources"]
+    chosen = {source["account"]: chosen[source["account"]] for source in facts["sources"]}
     found = [info for _variables, info in chosen.values()]
     if not all(one.get("backups") for one in found):
         add_stored(ask, own, facts)
@@ -222,11 +241,15 @@ def preview(
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         # The plan is stored, so the login is not among its options.
         given = {**call["options"], "system": own["system"] or None, **store_options(own)}
-        result = ask(STREAM_RESTORE if call["kind"] == "stream" else ACCOUNT_RESTORE, given, login, check=True)
+        module = STREAM_RESTORE if call["kind"] == "stream" else ACCOUNT_RESTORE
+        result = predict(source) or ask(module, given, login, check=True)
+        if "blocked" in facts and has_failed(result) and not result.get("streams"):
+            facts["blocked"][source["into"]] = sentence_of(result)
+            continue
         previews.append({"source": source, "result": _with_recovery_point(call, result)})
         restores.append({"into": source["into"], **_as_planned(call, result)})
     facts["previews"] = previews
-    return {**decide(facts), "restores": restores}
+    return {**decide(facts), "sources": [run["source"] for run in previews], "restores": restores}
 
 
 def _is_explicit(own: RestoreVariables) -> bool:

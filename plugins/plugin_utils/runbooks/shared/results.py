@@ -178,6 +178,7 @@ class Picture(Result, total=False):
     missing: list[str]
     accounts: list[str]
     account_ids: dict[str, str]
+    summary: list[OfAccount]
     servers: list[Server]
     meta: Meta
     streams: list[Stream]
@@ -738,3 +739,32 @@ class Command(Result, total=False):
     rc: int
     stdout: str
     stderr: str
+
+
+class AccountLogin(t.TypedDict, total=False):
+    id: str
+    directory: str
+    problem: str
+
+
+class JwtDifference(t.TypedDict):
+    id: str
+    name: str
+    state: str
+    problem: str
+    push: bool
+
+
+class Accounts(Result, total=False):
+    """The result of runbook_accounts."""
+
+    accounts: list[dict[str, t.Any]]
+    aliases: dict[str, str]
+    uncovered: dict[str, str]
+    jwts: int
+    logins: dict[str, AccountLogin]
+    owners: dict[str, str]
+    saved_at: str
+    differences: list[JwtDifference]
+    pushed: list[str]
+    failures: dict[str, str]

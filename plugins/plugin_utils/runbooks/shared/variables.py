@@ -49,6 +49,9 @@ class BaseVariables(t.TypedDict, total=False):
     fetch_path: str
     #: The actions add these.
     verb: str
+    credentials_dir: str
+    #: The names of the accounts that come from that directory.
+    discovered: list[str]
     kubernetes: Kubernetes
     check_mode: bool
     run: str
