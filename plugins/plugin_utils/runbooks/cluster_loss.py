@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import functools
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
@@ -73,7 +74,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     facts["blocked"] = _without_backups(facts)
     # An empty value would hide the environment variable of the module.
     options = {"safety_path": own["safety_path"]} if own.get("safety_path") else {}
-    return restoring.preview(ask, own, facts, decide, {**options, **own["options"]}, lambda one: _predict(facts, one))
+    return restoring.preview(ask, own, facts, decide, {**options, **own["options"]}, functools.partial(_predict, facts))
 
 
 def _require_target(picture: Picture) -> str:
@@ -110,15 +111,16 @@ def _without_backups(facts: Facts) -> dict[str, str]:
     }
 
 
-def _predict(facts: Facts, source: Source) -> Restore | None:
-    """The preview for an account that cannot log in, or only after the push."""
-    tenants, name = facts["tenants"], source["into"]
+def _predict(facts: Facts, name: str, backups: t.Sequence[SourceBackup]) -> Restore | None:
+    """The preview for an account that cannot be restored, or that can log in only after the push."""
+    tenants = facts["tenants"]
     absent = account_jwts.absent(tenants, name)
     if why := tenants["logins"][name]["problem"] or (absent and not absent["push"] and account_jwts.explain(absent)):
         return {"failed": True, "msg": why}
+    if why := _unplaceable(facts["cluster"], backups, facts["options"]):
+        return {"failed": True, "msg": why}
     if not absent:
         return None
-    backups = restoring.backups_of(facts, variable="cluster_loss_streams")
     return {
         "streams": [
             {
@@ -130,7 +132,6 @@ def _predict(facts: Facts, source: Source) -> Restore | None:
                 "consumers": len(one["consumers"]),
             }
             for one in backups
-            if one["into"] == name
         ]
     }
 
@@ -194,7 +195,7 @@ def _uncovered(facts: Facts) -> dict[str, str]:
 
 
 def _describe_blocked(facts: Facts) -> str:
-    """The accounts that cannot be restored, with the first reason. The plan has the others."""
+    """The accounts that cannot be restored, with the first reason. The report has the others."""
     blocked = facts.get("blocked") or {}
     if len(blocked) < 2:
         return "".join(f"Cannot restore account {name}: {why}" for name, why in blocked.items())
@@ -211,8 +212,7 @@ def target_name(picture: Picture) -> str:
             f"cluster_loss_system does not contain system account credentials. {cluster.SYSTEM_USER} The restore "
             "runbook works without them."
         )
-    alive = [one for one in picture["servers"] if one["alive"] and one["jetstream"]]
-    names = sorted({str(one["cluster"] or one["name"]) for one in alive})
+    names = sorted({str(one["cluster"] or one["name"]) for one in _servers(picture)})
     if not names:
         raise InputError("No JetStream server responds. Start the servers first.")
     return names[0]
@@ -234,27 +234,38 @@ def _sources(facts: Facts) -> list[Source]:
     return [{"account": directories[name], "into": name, "stream_name": ""} for name in usable]
 
 
-def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: Json) -> None:
-    """Raise InputError if the target cannot hold the backups: too few servers, no fitting tags, or no room."""
-    servers = [one for one in picture["servers"] if one["alive"] and one["jetstream"]]
+def _unplaceable(picture: Picture, backups: t.Sequence[SourceBackup], options: Json) -> str:
+    """Why the target has too few servers for these backups, or too few with their tags; empty if it has enough."""
+    servers = _servers(picture)
     most = max(_replicas(one, options) for one in backups)
     if most > len(servers):
         wanting = text.listing(_label(one) for one in backups if _replicas(one, options) > len(servers))
-        raise InputError(
-            f"Nothing was changed: restoring {wanting} requires {most} servers, but only {len(servers)} responded. "
-            f"Start more servers, or set cluster_loss_options.replicas to {len(servers)} and raise the replica count "
-            "later."
+        return (
+            f"restoring {wanting} requires {most} servers, but only {len(servers)} responded. Start more servers, or "
+            f"set cluster_loss_options.replicas to {len(servers)} and raise the replica count later."
         )
-    if "placement" not in options:
-        for one in backups:
-            tags = set((one["config"].get("placement") or {}).get("tags") or ())
-            fitting = [server for server in servers if _has_tags(server, tags)]
-            if len(fitting) < _replicas(one, options):
-                raise InputError(
-                    f"Nothing was changed: {_label(one)} requires {text.count(_replicas(one, options), 'server')} "
-                    f"tagged {', '.join(sorted(tags))}, but the target has {len(fitting)}. Tag the servers, or set "
-                    "cluster_loss_options.placement."
-                )
+    for one in () if "placement" in options else backups:
+        tags = set((one["config"].get("placement") or {}).get("tags") or ())
+        fitting = [server for server in servers if _has_tags(server, tags)]
+        if len(fitting) < _replicas(one, options):
+            return (
+                f"{_label(one)} requires {text.count(_replicas(one, options), 'server')} tagged "
+                f"{', '.join(sorted(tags))}, but the target has {len(fitting)}. Tag the servers, or set "
+                "cluster_loss_options.placement."
+            )
+    return ""
+
+
+def _servers(picture: Picture) -> list[Server]:
+    return [one for one in picture["servers"] if one["alive"] and one["jetstream"]]
+
+
+def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: Json) -> None:
+    """Raise InputError if the target can place no account, or lacks the space for those that it can place."""
+    servers, unfit = _servers(picture), {one["into"] for one in backups if _unplaceable(picture, [one], options)}
+    if all(one["into"] in unfit for one in backups):
+        raise InputError(f"Nothing was changed: {_unplaceable(picture, backups, options)}")
+    backups = [one for one in backups if one["into"] not in unfit]
     for kind in ("storage", "memory"):
         own = [one for one in backups if _storage(one, options) == kind]
         need = sum(int(one["bytes"]) * _replicas(one, options) for one in own)
@@ -332,7 +343,7 @@ def conclude(facts: Facts) -> Draft:
         *account_jwts.warnings(tenants),
         *coverage.warnings(_uncovered(facts), "were not backed up"),
     ]
-    report["plan"] = [*skipped, *report["plan"]]
+    report["plan"] = [*skipped, *report["plan"]] if report["plan"] else []
     failed = [
         result_entry("restore", name, "failed", why) for name, why in sorted(blocked.items()) if report.get("failure")
     ]

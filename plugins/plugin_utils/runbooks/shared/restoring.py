@@ -210,7 +210,7 @@ def preview(
     facts: F,
     decide: t.Callable[[F], RestoreDecision],
     options: Json,
-    predict: t.Callable[[Source], Restore | None] = lambda _source: None,
+    predict: t.Callable[[str, list[SourceBackup]], Restore | None] = lambda _account, _backups: None,
 ) -> RestoreDecision:
     """The decision after a look at the sets, and after a restore in check mode.
 
@@ -235,6 +235,7 @@ def preview(
     facts["planned_sets"] = {} if _is_explicit(own) else _planned_sets(own, dict(zip(chosen, found)))
     previews: list[RestoreRun] = []
     restores: list[RestoreCall] = []
+    backups = backups_of(facts, variable=f"{own['verb']}_streams")
     for source in decide(facts)["sources"]:
         variables, info = chosen[source["account"]]
         call = _call(source, variables, options, info)
@@ -242,7 +243,9 @@ def preview(
         # The plan is stored, so the login is not among its options.
         given = {**call["options"], "system": own["system"] or None, **store_options(own)}
         module = STREAM_RESTORE if call["kind"] == "stream" else ACCOUNT_RESTORE
-        result = predict(source) or ask(module, given, login, check=True)
+        result = predict(source["into"], [one for one in backups if one["into"] == source["into"]]) or ask(
+            module, given, login, check=True
+        )
         if "blocked" in facts and has_failed(result) and not result.get("streams"):
             facts["blocked"][source["into"]] = sentence_of(result)
             continue
