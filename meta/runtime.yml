@@ -29,6 +29,7 @@ action_groups:
     - jetstream_stream
     - jetstream_stream_backup
     - jetstream_stream_restore
+    - runbook_accounts
 plugin_routing:
   modules:
     jetstream_account_apply: {action_plugin: natsops.jetstream.progress}

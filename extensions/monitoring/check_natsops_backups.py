@@ -36,10 +36,15 @@ def judge(
 ) -> tuple[list[tuple[int, str]], list[str]]:
     """What is wrong with one subject, and its performance data."""
     figures = {name: value for (name, problem, _severity), value in values.items() if not problem}
+    found: list[tuple[int, str]] = []
     if runbook:
-        failed = not figures.get("runbook_last_run_success")
-        return ([(WARNING, f"the last run of {runbook} failed")] if failed else []), []
-    found, data = [], []
+        uncovered = figures.get("backup_uncovered_accounts")
+        if uncovered:
+            found.append((CRITICAL, f"accounts without a backup in {place} ({uncovered:.0f})"))
+        if not figures.get("runbook_last_run_success"):
+            found.append((WARNING, f"the last run of {runbook} failed"))
+        return found, []
+    data = []
     age = time.time() - figures.get("backup_last_success_timestamp_seconds", 0)
     interval = figures.get("backup_expected_interval_seconds", DAY)
     late, missing = 1.25 * interval, 2 * interval

@@ -16,6 +16,8 @@ description:
     the backup host.
   - Backup sets are uploaded atomically. The module verifies each file against the manifest while reading it, and S3
     also verifies a checksum on arrival. With other stores, corruption is detected only when the data is read back.
+  - If O(path) is a repository, the newest account JWTs and the list of uncovered accounts are uploaded too. They are
+    about the entire cluster, regardless of O(accounts).
   - Streams that are unchanged since an earlier set are not uploaded again.
   - After an interruption, the next run resumes and uploads only the missing files.
   - The module uploads the newest set's data again if it was lost, overwritten or moved to an archive storage class.

@@ -16,7 +16,7 @@ description:
     leaves, or when a private key is lost or compromised.
   - Data that was already downloaded remains readable with the old keys. If a key was compromised, also rotate any
     passwords and other secrets contained in your messages.
-  - Unencrypted backup sets are encrypted as well.
+  - Unencrypted backup sets are encrypted as well, and so are the repository's account JWTs.
   - Every set remains readable throughout, with either the old or the new keys. After an interruption, the next run
     resumes.
   - The old data is deleted at the end. Earlier object versions and locked objects remain until the object store

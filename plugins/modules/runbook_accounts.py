@@ -5,8 +5,6 @@
 
 """The logins, JWTs and coverage of accounts."""
 
-from __future__ import annotations
-
 DOCUMENTATION = r"""
 module: runbook_accounts
 short_description: Discover accounts, and back up and restore their JWTs
@@ -60,6 +58,7 @@ options:
     type: dict
     default: {}
 extends_documentation_fragment:
+  - natsops.jetstream.attributes.actiongroup
   - natsops.jetstream.attributes.full
   - natsops.jetstream.cluster.accounts
   - natsops.jetstream.connection

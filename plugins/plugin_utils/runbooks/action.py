@@ -36,7 +36,9 @@ from .shared.variables import ClusterVariables
 _COLLECTION = "natsops.jetstream."
 _GROUP = f"group/{_COLLECTION}jetstream"
 # The names of modules that connect to no server of the user begin with these.
-_OFFLINE = (f"{_COLLECTION}jetstream_backup_", f"{_COLLECTION}jetstream_salvage", f"{_COLLECTION}runbook_")
+_OFFLINE = tuple(
+    _COLLECTION + one for one in ("jetstream_backup_", "jetstream_salvage", "runbook_server_store", "runbook_write")
+)
 # Whether Ansible has templated module_defaults before an action starts.
 _TEMPLATED_DEFAULTS = VERSION < (2, 19)
 _ALWAYS_THERE = (_COLLECTION, "ansible.builtin.")

@@ -44,6 +44,10 @@ class Variables(RestoreVariables, total=False):
     ignore_accounts: list[str]
 
 
+class Restored(restoring.Restored, total=False):
+    pushed: Accounts
+
+
 class Facts(RestoreFacts, total=False):
     confirm: str
     #: The last picture of the lost cluster.
@@ -70,7 +74,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
         "accounts": own["accounts"],
         "push": own["push_accounts"],
     }
-    facts["tenants"] = checked(ask(ACCOUNTS, {**own["system"], **request, **store_options(own)}))
+    facts["tenants"] = checked(ask(ACCOUNTS, {**request, **store_options(own)}))
     facts["blocked"] = _without_backups(facts)
     # An empty value would hide the environment variable of the module.
     options = {"safety_path": own["safety_path"]} if own.get("safety_path") else {}
@@ -312,7 +316,7 @@ def _evidence(picture: Picture, backups: t.Sequence[SourceBackup], facts: Facts)
     return evidence
 
 
-def take_results(facts: Facts, done: restoring.Restored) -> None:
+def take_results(facts: Facts, done: Restored) -> None:
     """Add the push, and the restore of each account."""
     facts["pushed"] = ran(done.get("pushed"))
     restoring.take_results(facts, done)

@@ -66,7 +66,7 @@
     lock_days: "{{ __backup_there.lock_days | default(omit) }}"
     lock_mode: "{{ __backup_there.lock_mode | default(omit) }}"
   module_defaults:
-    natsops.jetstream.runbook_accounts: "{{ backup_system or {} }}"
+    group/natsops.jetstream.jetstream: "{{ backup_system or {} }}"
   register: __backup_recorded
   loop: "{{ __common_plan.decision.record_in | zip | list }}"
   loop_control:

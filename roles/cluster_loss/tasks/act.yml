@@ -8,8 +8,6 @@
     identity_file: "{{ cluster_loss_identity_file or omit }}"
     identity_command: "{{ cluster_loss_identity_command or omit }}"
     as_of: "{{ cluster_loss_as_of or omit }}"
-  module_defaults:
-    natsops.jetstream.runbook_accounts: "{{ cluster_loss_system }}"
   register: __cluster_loss_pushed
   when: __common_plan.decision.push | length > 0
 

@@ -1055,6 +1055,14 @@ controller_templates:
           type: text
           min: 0
           max: 1024
+        - question_name: Push accounts
+          question_description: Names or IDs of accounts whose backed-up JWTs are pushed, or * for all accounts of the last backup.
+            A resolver that has only the system account gets them without this variable. A newer JWT is never replaced. One per line.
+          variable: cluster_loss_push_accounts_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
         - question_name: Set
           question_description: Backup set to restore in each account, by name or as latest. Defaults to the latest set.
           variable: cluster_loss_set_text
@@ -1151,6 +1159,14 @@ controller_templates:
           type: text
           min: 0
           max: 1024
+        - question_name: Push accounts
+          question_description: Names or IDs of accounts whose backed-up JWTs are pushed, or * for all accounts of the last backup.
+            A resolver that has only the system account gets them without this variable. A newer JWT is never replaced. One per line.
+          variable: cluster_loss_push_accounts_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
         - question_name: Set
           question_description: Backup set to restore in each account, by name or as latest. Defaults to the latest set.
           variable: cluster_loss_set_text

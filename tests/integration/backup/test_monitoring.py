@@ -45,6 +45,7 @@ def figures(now: float, *, backup: float = 1, check: float = 1, drill: float = 1
             found.append(Sample("site_recovery_point_timestamp_seconds", stream, now - more["lag"]))
     found.append(Sample("archive_fallbacks", {**APP, "stream": "S"}, more.get("fallbacks", 1)))
     run = {"runbook": "backup", **PLACE}
+    found.append(Sample("backup_uncovered_accounts", run, more.get("uncovered", 0)))
     return [*found, Sample("runbook_last_run_success", run, float(not more.get("failed")))]
 
 
@@ -59,6 +60,7 @@ CASES: list[tuple[dict[str, Any], set[str], int]] = [
     ({"problem": "backup_damaged", "severity": "lost error"}, {"NatsopsBackupBroken"}, 2),
     ({"problem": "set_shrank", "severity": "warning"}, {"NatsopsBackupDoubtful"}, 1),
     ({"failed": True}, {"NatsopsRunbookFailed"}, 1),
+    ({"uncovered": 1}, {"NatsopsAccountsUncovered"}, 2),
     # The check for Nagios is about backups only.
     ({"mirror": True, "lag": 5}, set(), 0),
     ({"mirror": True, "lag": 1000}, {"NatsopsSiteBehind"}, 0),

@@ -443,7 +443,7 @@ def test_an_archive_reports_how_far_it_was_behind() -> None:
 
 
 def verified(found: dict[str, Any], host: Host | None = None, **own: Any) -> dict[str, Any]:
-    return play("verify", host or Host(), {"seen": {"results": [found]}}, **own)
+    return play("verify", host or Host(runbook_accounts={}), {"seen": {"results": [found]}}, **own)
 
 
 @pytest.mark.parametrize(
@@ -497,6 +497,7 @@ def test_a_wrong_key_is_no_finding_about_the_backups() -> None:
 def repository(*streams: dict[str, Any], **answers: Any) -> Host:
     """A repository with a backup of ORDERS. `streams`: what a restore would do."""
     found = {"find": {"files": [{"path": "/r/APP", "mtime": 0}]}, "backup_info": listing(stored())}
+    found["runbook_accounts"] = {"logins": {"APP": {"id": "", "directory": "", "problem": ""}}}
     return Host(**{**found, "account_restore": {"streams": list(streams)}, **answers})
 
 
@@ -636,10 +637,11 @@ def test_assess_looks_at_the_second_site() -> None:
     assert report["streams"][0]["mirror"] == "current"
 
 
-def test_a_new_cluster_is_not_filled_with_credentials_that_fail() -> None:
-    other = {"source": {"account": "B", "into": "B", "set": SET}, "result": failure("Denied.")}
+def test_an_account_that_cannot_log_in_does_not_keep_the_others_out_of_the_plan() -> None:
+    facts = looked(stored(), previews=[preview(would("would_create"))], blocked={"B": "Denied."})
+    assert [one["object"] for one in cluster_loss.decide(facts)["plan"]] == ["APP > ORDERS"]
     with pytest.raises(InputError, match=r"^Nothing was changed.* B: Denied\.$"):
-        cluster_loss.decide(looked(stored(), previews=[preview(would("would_create")), other]))
+        cluster_loss.decide({**facts, "previews": [preview(would("unchanged"))]})
 
 
 def test_a_stream_that_was_never_backed_up_is_lost_with_its_cluster() -> None:

@@ -26,7 +26,7 @@ from unit.cluster import pictures
 from unit.test_contract import documentation
 from unit.test_payloads import packed
 
-#: The modules that only tasks of the roles call, and the types as which the reports read their results.
+#: The modules that are internal or that only tasks call, and the types as which the reports read their results.
 OF_TASKS = {
     "jetstream_account_archive": results.Archive,
     "jetstream_account_backup": results.AccountBackup,
@@ -35,6 +35,7 @@ OF_TASKS = {
     "jetstream_backup_prune": results.Prune,
     "jetstream_leader_stepdown": results.StepDown,
     "jetstream_stream_backup": results.StreamBackup,
+    "runbook_accounts": results.Accounts,
 }
 OF_ANSIBLE = {"Result", "Command", "FileState", "Find", "FoundFile", "Slurp", "Stat"}
 KINDS = {str: "str", int: "int", float: "float", bool: "bool", list: "list", dict: "dict"}
@@ -165,7 +166,8 @@ def options_of(verb: str) -> set[str]:
 def test_roles_have_each_variable_of_their_types() -> None:
     options = {verb: options_of(verb) for verb in engine.VERBS}
     shared = set(variables.ClusterVariables.__annotations__)
-    assert shared - set().union(*options.values()) == {"verb", "kubernetes", "hosts", "run", "check_mode"}
+    of_actions = {"verb", "kubernetes", "hosts", "run", "check_mode", "credentials_dir", "discovered"}
+    assert shared - set().union(*options.values()) == of_actions
     unknown = {verb: keys_of(engine.runbook_of(verb).look, "own") - shared - options[verb] for verb in options}
     # These two get their types from site_status and restore, and ask for these keys with get().
     assert {verb: keys for verb, keys in unknown.items() if keys} == {

@@ -25,7 +25,7 @@ def discover(ask: Ask, own: BaseVariables, shared_system: object) -> Accounts:
         if one.get("store") and str(one["dest"]).rstrip("/") == own["repository"].rstrip("/"):
             options["store"] = one["store"]
     options.update(operation="discover", credentials_dir=own["credentials_dir"], accounts=own["accounts"])
-    found = checked(ask(ACCOUNTS, {**system, **options}))
+    found = checked(ask(ACCOUNTS, options, system or None))
     if not (found["accounts"] or own["accounts"]):
         raise InputError(
             f"jetstream_credentials_dir: {own['credentials_dir']} has no .creds file of a tenant account. Add one for "

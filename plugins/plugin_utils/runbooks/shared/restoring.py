@@ -34,7 +34,7 @@ from . import files, given_up, verdict
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
 from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, checked, has_failed
 from .repository import damaged_newer_sets, store_options
-from .results import Accounts, Backup, Backups, BackupSet, Merge, Moment, Restore, RestoredStream
+from .results import Backup, Backups, BackupSet, Merge, Moment, Restore, RestoredStream
 from .variables import ClusterVariables, connection_of
 
 if t.TYPE_CHECKING:
@@ -161,7 +161,6 @@ class Restored(t.TypedDict, total=False):
     """What the tasks of the role registered."""
 
     restored: list[Restore]
-    pushed: Accounts
 
 
 class Row(t.TypedDict, total=False):
