@@ -19,7 +19,8 @@ _CHECKS, _BACKUPS = "_snapshot.check.file", "_backup.stream"
 def packed(module: str) -> set[str]:
     """The files of module_utils that Ansible packs with a module, as dotted names."""
     found: set[str] = set()
-    waiting = [imports.PLUGINS / "modules" / f"jetstream_{module}.py"]
+    prefix = "" if module.startswith("runbook_") else "jetstream_"
+    waiting = [imports.PLUGINS / "modules" / f"{prefix}{module}.py"]
     while waiting:
         for whole in imports.imported_by(waiting.pop()):
             inner = whole.partition(".plugins.module_utils.")[2]

@@ -11,7 +11,6 @@ import http.server
 import json
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import sys
@@ -23,13 +22,13 @@ from pathlib import Path
 import pytest
 
 from guides.blocks import ROOT, Block, blocks
-from servers import Cluster, nats_server
+from servers import Cluster, nats_server, wait_for
 from servers.ansible import playbook_environment
 from servers.binaries import age
 from servers.fixtures import MakeCluster
 from servers.host import Host
 from servers.object_store import ObjectStore
-from servers.oracle import Cli
+from servers.tenants import Deployment
 
 STEPS = [one for one in blocks("sh", "ini", "yaml", "text") if one.page == "docs/tutorial.md"]
 HOST = "backup.example.net"
@@ -47,6 +46,8 @@ class Reader:
 
     def __init__(self, home: Path, host: Host, values: dict[str, str]) -> None:
         self.folder, self.output = home / "work", ""
+        self.kit = home / "kit"
+        self.kit.mkdir()
         self.not_printed: list[str] = []
         programs = (Path(sys.executable).parent, age("age-keygen").parent, "/usr/bin", "/bin")
         self.environment = playbook_environment(home, PATH=os.pathsep.join(map(str, programs)), LC_ALL="C.UTF-8")
@@ -57,7 +58,7 @@ class Reader:
             "{ansible_ssh_executable} {ansible_ssh_common_args} -i {ansible_ssh_private_key_file} "
             "-p {ansible_port} {ansible_user}@{ansible_host}"
         )
-        self.values = {**values, f"ssh {HOST}": ssh.format_map(address)}
+        self.values = {**values, "/mnt/kit": str(self.kit), f"ssh {HOST}": ssh.format_map(address)}
 
     def follow(self, block: Block) -> None:
         text = block.text
@@ -86,10 +87,12 @@ class Reader:
         self.output = done.stdout
         print(script, self.output)
         assert done.returncode == 0, script
-        assert not re.search(r"WARNING\]|^warning:|NKEY SEED|AGE-SECRET-KEY", self.output, re.MULTILINE)
+        assert not re.search(
+            r"WARNING\]|^warning: (?!Revocations and)|NKEY SEED|AGE-SECRET-KEY", self.output, re.MULTILINE
+        )
         if keys := re.findall(r"^Public key: (\w+)$", self.output, re.MULTILINE):
             self.values |= zip((r"age1drill\.\.\.", r"age1recovery\.\.\."), keys, strict=True)
-            shutil.move(self.folder / "recovery-key.txt", self.folder.parent)
+            shutil.move(self.folder / "recovery-key.txt", self.kit)
 
 
 @pytest.fixture
@@ -108,11 +111,11 @@ def release(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, str]
         web.shutdown()
 
 
-def prerequisites(home: Path, host: Host, cluster: Cluster, s3: ObjectStore, release: dict[str, str]) -> Reader:
+def prerequisites(
+    home: Path, host: Host, cluster: Cluster, app: Path, s3: ObjectStore, release: dict[str, str]
+) -> Reader:
     """Provide what the top of the page lists. The S3 key has only the policies that it names."""
-    authorities = "".join(Path(one["ca_cert"]).read_text() for one in (cluster.connection(), s3.options))
-    for bundle in filter(None, {"/etc/ssl/certs/ca-certificates.crt", os.environ.get("SSL_CERT_FILE")}):
-        host.write(bundle, f"{Path(bundle).read_text()}\n{authorities}")
+    authorities = "".join(Path(one["ca_cert"]).read_text() for one in (cluster.connection("sys"), s3.options))
     names = re.findall(r"`(\w+\.json)`", (ROOT / STEPS[0].page).read_text().partition("\n## ")[0])
     policies = [json.loads((ROOT / "examples" / "s3-policies" / name).read_text()) for name in names]
     login = s3.login({**policies[0], "Statement": [rule for one in policies for rule in one["Statement"]]})
@@ -122,10 +125,12 @@ def prerequisites(home: Path, host: Host, cluster: Cluster, s3: ObjectStore, rel
     values[r"( +)access_key: AKIA\.\.\."] = r"\1access_key: {access_key}\n\1session_token: {session_token}".format_map(
         login
     )
+    values[r"# (.*/etc/nats/ca\.pem)"] = r"\1"
     reader = Reader(home, host, values | release)
     reader.environment["NATS_URL"] = cluster.url
-    for user in ("sys", "app"):
-        shutil.copy(cluster.connection(user)["credentials"], reader.folder / f"{user}.creds")
+    shutil.copy(cluster.connection("sys")["credentials"], reader.folder / "sys.creds")
+    shutil.copy(app, reader.folder / "app.creds")
+    (reader.folder / "ca.pem").write_text(authorities)
     (reader.folder / "s3-secret.txt").write_text(f"{login['secret_key']}\n")
     return reader
 
@@ -141,18 +146,16 @@ def decrypted(s3: ObjectStore, key: Path) -> list[bytes]:
     return found
 
 
-@pytest.mark.timeout(1800)
-def test_the_tutorial_works_as_printed(
-    make_cluster: MakeCluster, nats_cli: Cli, release: dict[str, str], tmp_path: Path
-) -> None:
+@pytest.mark.timeout(3600)
+def test_the_tutorial_works_as_printed(make_cluster: MakeCluster, release: dict[str, str], tmp_path: Path) -> None:
     with Host("backup") as host, ObjectStore() as s3:
-        cluster = make_cluster(auth="jwt", tls="server")
-        nats_cli.run(cluster, *shlex.split("stream add ORDERS --subjects orders.> --replicas 3 --defaults"))
-        publish = shlex.split("pub orders.new 'order {{Count}}' --jetstream --count 1000")
-        nats_cli.run(cluster, *publish)
-        reader = prerequisites(tmp_path, host, cluster, s3, release)
+        cluster = make_cluster(auth="jwt", tls="server", start=False)
+        site = Deployment(cluster, tmp_path / "platform")
+        app = site.add("APP", 1000, num_replicas=3)
+        reader = prerequisites(tmp_path, host, cluster, site.file("APP"), s3, release)
         secret = (reader.folder / "s3-secret.txt").read_text().strip()
-        for block in STEPS:
+        *setup, directory, add_tenant, pack, recover, result = STEPS
+        for block in setup:
             reader.follow(block)
 
         saved = "".join(path.read_text() for path in reader.folder.rglob("*") if path.is_file())
@@ -164,19 +167,57 @@ def test_the_tutorial_works_as_printed(
         assert sorted(one["unit"] for one in timers) == [f"{unit}.timer" for unit in units]
         for unit in units:
             host.run("systemctl", "is-enabled", f"{unit}.timer")
-        objects = decrypted(s3, tmp_path / "recovery-key.txt")
+        objects = decrypted(s3, reader.kit / "recovery-key.txt")
         assert sum(one.startswith(S2_MAGIC) for one in objects) == 1
 
-        nats_cli.run(cluster, *publish)
-        for name in ("backup", "verify", "assess"):
-            host.run("systemctl", "start", f"natsops-{name}")
+        def onboard(name, **config):
+            tenant = site.add(name, **config)
+            shutil.move(site.file(name), reader.folder)
+            reader.values[r"shop\.creds"] = f"{name}.creds"
+            reader.follow(add_tenant)
+            return tenant
+
+        def scheduled(name):
+            host.run("systemctl", "start", "--no-block", f"natsops-{name}")
+            wait_for(lambda: f"natsops-{name}" not in host.run("systemctl", "list-jobs").stdout, 900, name, 2)
+            report = json.loads(max(host.path("/var/log/natsops").glob(f"{name}-*.json")).read_text())
+            assert host.run("systemctl", "is-failed", f"natsops-{name}", check=False).returncode, report
+            assert report["warnings"] == []
+            return report
+
+        reader.follow(directory)
+        tenants = [app, *(onboard(f"team{number}", num_replicas=1 if number % 5 else 3) for number in range(29))]
+        scheduled("backup")
+        scheduled("assess")
+
+        tenants.append(onboard("shop"))
+        renamed, fired = tenants[1], site.user(tenants[1])
+        renamed.name = "billing"
+        site.revoke(renamed, fired)
+        site.publish(renamed, 5)
+        site.publish(app, 1000)
+        scheduled("backup")
+        assert "31 accounts" in scheduled("verify")["sentence"]
+        assert scheduled("assess")["details"]["status"] == "ok"
+        reader.follow(pack)
 
         # Only the bucket remains for the scheduled drill.
         cluster.kill()
         assert not host.path("/var/backups/nats/APP").exists()
-        host.run("systemctl", "start", "natsops-drill")
-        report = json.loads(max(host.path("/var/log/natsops").glob("drill-*.json")).read_text())
-        assert report["outcome"] == "done"
-        drilled = [(one["stream"], one["status"], one["messages"]) for one in report["streams"]]
-        assert drilled == [("ORDERS", "identical", 2000)]
+        drilled = sorted((one["status"], one["messages"]) for one in scheduled("drill")["streams"])
+        assert drilled == sorted(("identical", len(one.sent)) for one in tenants)
+
+        host.power_off()
+        shutil.rmtree(reader.folder)
+        reader.folder.mkdir()
+        (tmp_path / ".nats-vault").unlink()
+        site.rebuild()
+        assert site.admitted(app.client) == 0
+        reader.follow(recover)
+        assert "Still broken" not in reader.output
+        reader.follow(result)
+        assert [site.messages(one) for one in tenants] == [one.sent for one in tenants]
+        assert (site.stored(renamed), site.admitted(fired)) == ([renamed.jwt] * 3, 0)
+        for one in tenants:
+            site.publish(one, 1)
         assert reader.not_printed == []

@@ -33,6 +33,7 @@ FIRST = (
     "setup",
     "permissions",
     "backup",
+    "accounts",
     "backup_host",
     "copies",
     "verify",
