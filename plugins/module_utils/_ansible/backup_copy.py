@@ -116,6 +116,7 @@ def _copy(context: Context) -> Outcome:
     newest = {path: newest_copy(path, str(store.place)) for path in paths}
     failure: Exception | None = None
     done: dict[str, Upload] = {}
+    reached = foreign = False
     try:
         store.require_lasting()
         for path in () if params["resend"] else paths:
@@ -136,8 +137,9 @@ def _copy(context: Context) -> Outcome:
             failure = exc
             break  # The other accounts would wait for the same place.
         except (BackupError, UnreadableError) as exc:
-            failure = failure or exc
+            failure, foreign = failure or exc, foreign or exc.error == "store_other_repository"
             continue
+        reached = reached or bool(upload.there)
         account, newest[path] = account_of(os.path.basename(path)), max(upload.there, default="")
         failure = failure or next((one.failure for one in upload.copied if one.failure), None)
         copied += [
@@ -147,7 +149,7 @@ def _copy(context: Context) -> Outcome:
         ]
     records, notes = any(one.new_records for one in done.values()), list[Note]()
     # The uploads have checked that the destination is mounted, and that it belongs to this cluster.
-    if any(one.there for one in done.values()) and not isinstance(failure, StoreError):
+    if reached and not foreign and not isinstance(failure, StoreError):
         try:
             records |= _copy_account_records(normal_path(params["path"]), store, options, notes)
         except StoreError as exc:

@@ -11,7 +11,7 @@ import time
 import typing as t
 
 from .._backup.jwts import newest
-from .._base.choices import one_of
+from .._base.choices import InputError, one_of
 from .._nats.errors import OptionsError
 from .._nats.jwts import Claims, parse
 from .._nats.logins import shown
@@ -69,13 +69,16 @@ def read_jwts(records: AccountRecords, issuers: t.Container[str]) -> StoredJwts:
 
 
 def requested_ids(given: t.Iterable[str], stored: StoredJwts) -> set[str]:
-    """The accounts that a user has listed by name or ID. Raises InputError and OptionsError."""
+    """The accounts that a user has listed by name or ID. Raises OptionsError."""
     found, names = set[str](), {account: one.name for account, one in stored.jwts.items()}
     for entry in given:
         if entry == ALL or entry in names:
             found |= stored.current if entry == ALL else {entry}
             continue
-        name = one_of(entry, sorted(set(names.values())), "cluster_loss_push_accounts")
+        try:
+            name = one_of(entry, sorted(set(names.values())), "cluster_loss_push_accounts")
+        except InputError as exc:
+            raise OptionsError(str(exc)) from None
         matches = sorted(account for account in names if names[account] == name)
         if len(matches) > 1:
             raise OptionsError(f"Several accounts are named {name}. Specify one by its ID: {', '.join(matches)}.")

@@ -356,7 +356,7 @@ def conclude(facts: Facts) -> Draft:
     if blocked and not report.get("failure"):
         verdict.close(report, broken=[f"cannot restore {text.listing(sorted(blocked), _MOST_NAMES)} (see the plan)"])
     if request := account_jwts.request(tenants, facts.get("push_accounts", ())):
-        variables = {**restoring.chosen_variables(facts, "cluster_loss"), account_jwts.VARIABLE: request}
+        variables = {**_again(facts, {}), account_jwts.VARIABLE: request}
         advice = "# To push the backed-up JWTs, remove any deliberately deleted account from this list, and run:"
         report["next"] = [*report.get("next", ()), advice, commands.run("cluster_loss", variables)]
     picture = ran(facts.get("cluster"))
@@ -438,7 +438,12 @@ def _conclude_streams(facts: Facts) -> Draft:
 def _again(facts: Facts, decision: RestoreDecision) -> Json:
     """The variables of a next run."""
     confirm = {"cluster_loss_confirm": decision["target"]} if decision.get("target") else {}
-    return {**restoring.chosen_variables(facts, "cluster_loss"), **confirm}
+    variables = {**restoring.chosen_variables(facts, "cluster_loss"), **confirm}
+    if planned := facts.get("planned_sets"):
+        # By the time of a rerun, retention may have deleted the planned sets of the accounts that are in use again.
+        finished = {run["source"]["account"] for run in facts.get("runs") or () if not has_failed(run["result"])}
+        variables["cluster_loss_planned_sets"] = {name: planned[name] for name in planned if name not in finished}
+    return variables
 
 
 def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.Sequence[RestoreRun]) -> list[Loss]:

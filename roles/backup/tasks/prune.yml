@@ -16,7 +16,12 @@
   loop: "{{ (__backup_there | product(__common_plan.facts.accounts) | list + __backup_direct) | selectattr(0, 'in', __common_plan.facts.thinned) | list }}"
   loop_control:
     loop_var: __backup_old
-  when: __backup_old.1 not in __common_plan.decision.unpruned
+  when:
+    - __backup_old.1 not in __common_plan.decision.unpruned
+    # An account whose first backup has failed has no copy.
+    - >-
+      __backup_old.1 not in __backup_copied.results | default([]) | selectattr('__backup_place', 'eq', __backup_old.0)
+      | map(attribute='accounts') | flatten | rejectattr('newest') | map(attribute='account')
   failed_when: false
   vars:
     __backup_copy: "{{ backup_copies | selectattr('dest', 'eq', __backup_old.0) | first }}"

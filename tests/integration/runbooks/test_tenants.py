@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import datetime
 import json
 import shutil
 import subprocess
@@ -18,7 +19,9 @@ from integration.runbook import Runbooks
 from servers.ansible import run_module
 from servers.binaries import age
 from servers.credentials import make_key
+from servers.object_store import ObjectStore
 from servers.tenants import Deployment
+from tools.checkout import ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 CONFIRM = {"cluster_loss_confirm": "n1"}
@@ -289,7 +292,10 @@ def test_jwts_are_encrypted_copied_pruned_verified_and_rekeyed(site, tmp_path, d
     old, new, dest = tmp_path / "old.key", tmp_path / "new.key", f"file://{offsite}"
     copies = [{"dest": dest, "recipients": [new_key(old)], "keep": {"last": 2}}]
     books = runbooks(
-        site, jetstream_copies=copies, backup_keep={"last": 1}, **({"jetstream_repository": dest} if diskless else {})
+        site,
+        jetstream_copies=copies,
+        backup_keep={"last": 1},
+        **({"jetstream_repository": dest, "jetstream_identity_file": str(old)} if diskless else {}),
     )
     shop = site.add("shop")
     for _night in range(3):
@@ -319,3 +325,50 @@ def test_jwts_are_encrypted_copied_pruned_verified_and_rekeyed(site, tmp_path, d
     newest.write_bytes(content)
     ok(books.run("cluster_loss", **kit, **CONFIRM))
     assert (site.stored(shop), site.messages(shop)) == ([shop.jwt], shop.sent)
+
+
+def test_locked_jwts_survive_the_deletion_of_a_bucket_that_the_backup_host_cannot_read(site, tmp_path):
+    shop, key = site.add("shop"), tmp_path / "key"
+    with ObjectStore() as s3:
+        owner, dest = s3.client(), "s3://backups/site-a"
+        owner.delete_bucket(Bucket="backups")
+        owner.create_bucket(Bucket="backups", ObjectLockEnabledForBucket=True)
+        policies = [json.loads((ROOT / f"examples/s3-policies/{one}.json").read_text()) for one in ("copy", "prune")]
+        login = s3.login({**policies[0], "Statement": [rule for one in policies for rule in one["Statement"]]})
+        copy = {"dest": dest, "store": login, "recipients": [new_key(key)], "lock_days": 1, "keep": {"last": 1}}
+        books = runbooks(site, jetstream_copies=[copy])
+        ok(books.run("backup"))
+        assert ok(books.run("backup")).report["warnings"] == []
+        site.push(shop)
+        site.publish(shop, 2)
+        site.file("broken").write_text("")
+        results = failed(books.run("backup")).report["results"]
+        assert [one["object"] for one in results if one["status"] == "failed"] == ["broken"]
+        site.file("broken").unlink()
+
+        objects = [one["Key"] for one in owner.list_objects_v2(Bucket="backups")["Contents"]]
+        locks = [owner.get_object_retention(Bucket="backups", Key=one) for one in objects if "/jwts/" in one]
+        assert [one["Retention"]["Mode"] for one in locks] == ["GOVERNANCE"] * 2
+        before = datetime.datetime.now(datetime.timezone.utc).isoformat()
+        site.rebuild()
+        time.sleep(1)  # the resolution of an object's time
+        for one in objects:
+            owner.delete_object(Bucket="backups", Key=one)
+        kit = {"jetstream_repository": dest, "jetstream_store": s3.options, "jetstream_identity_file": str(key)}
+        ok(books.run("cluster_loss", cluster_loss_as_of=before, **kit, **CONFIRM))
+    assert (site.stored(shop), site.messages(shop)) == ([shop.jwt], shop.sent)
+
+
+def test_another_cluster_cannot_put_its_jwts_into_a_destination(site, make_server, tmp_path):
+    (offsite := tmp_path / "offsite").mkdir()
+    staging, copies = (
+        Deployment(make_server(auth="jwt", start=False), tmp_path / "staging"),
+        [{"dest": f"file://{offsite}"}],
+    )
+    site.add("shop")
+    staging.add("shop")
+    staging.add("trial")
+    ok(runbooks(site, jetstream_copies=copies).run("backup"))
+    (before,) = versions(offsite)
+    failed(runbooks(staging, jetstream_copies=copies).run("backup"))
+    assert versions(offsite) == [before]
