@@ -32,6 +32,9 @@ options:
       - Name of a C(nats) CLI context, or path to its JSON file.
       - Explicitly set options override the context. An explicit token is sent together with the context's
         credentials, and the context's token together with explicit credentials.
+      - As in the C(nats) CLI, environment variables such as E(NATS_URL) and E(NATS_CREDS) also override the context.
+        The module then warns with V(context_overridden). To ignore them, set them to empty strings in the play's
+        C(environment).
       - If not set, the value of the environment variable E(NATS_CONTEXT) is used.
     type: str
   user:

@@ -7,11 +7,17 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import re
 import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import CONNECTION, ArgumentSpec
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import (
+    CONNECTION,
+    ArgumentSpec,
+    variables_by_option,
+    variables_used,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import read_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
@@ -20,7 +26,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors imp
     NatsError,
     OptionsError,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options, make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import (
+    Options,
+    context_overrides,
+    make_options,
+)
 
 #: Nothing gets better by waiting: the source ends with the sentence.
 HOPELESS = (AuthenticationError, MissingLibraryError, OptionsError)
@@ -29,6 +39,7 @@ _FIRST_PAUSE, _LONGEST_PAUSE = 1.0, 30.0
 _TEMPLATE = re.compile(r"\{(?=[{%#])")
 
 Json = dict[str, t.Any]
+_LOGGER = logging.getLogger(__name__)
 
 
 class Queue(t.Protocol):
@@ -37,7 +48,9 @@ class Queue(t.Protocol):
     async def put(self, event: Json) -> None: ...
 
 
-def read_arguments(name: str, args: t.Mapping[str, t.Any], spec: ArgumentSpec) -> tuple[Json, Options]:
+def read_arguments(
+    name: str, args: t.Mapping[str, t.Any], spec: ArgumentSpec, warn: t.Callable[[str], None] = _LOGGER.warning
+) -> tuple[Json, Options]:
     """The checked arguments of a source with their defaults, and its connection. Raises OptionsError."""
     connection = args.get("connection") or {}
     if not isinstance(connection, t.Mapping):
@@ -54,11 +67,15 @@ def read_arguments(name: str, args: t.Mapping[str, t.Any], spec: ArgumentSpec) -
     arguments = read_options(full.argument_spec, given)
     if arguments.errors:
         raise OptionsError(f"{name}: {' '.join(arguments.errors)}")
+    variables_used.clear()
     checked = ArgumentSpecValidator(**full.to_kwargs()).validate(arguments.read)
     if checked.error_messages:
         raise OptionsError(f"{name}: {' '.join(one.rstrip('.') + '.' for one in checked.error_messages)}")
     params = t.cast("Json", checked.validated_parameters)
-    return params, make_options(params)
+    options = make_options(params)
+    for warning in context_overrides(params, options, variables_by_option()):
+        warn(warning)
+    return params, options
 
 
 def harmless(value: t.Any) -> t.Any:

@@ -34,14 +34,15 @@ def ask(args: t.Mapping[str, t.Any]) -> Json:
 
     Raises AnsibleParserError, without secrets in its message.
     """
+    overrides: list[str] = []
     try:
-        params, options = read_arguments("cluster", args, ArgumentSpec())
+        params, options = read_arguments("cluster", args, ArgumentSpec(), overrides.append)
         found = asyncio.run(_look(Context(params, True, options)))
     except MissingLibraryError as exc:
         raise AnsibleParserError(module.missing_library(exc.library)) from exc
     except NatsError as exc:
-        raise AnsibleParserError(module.safe_line(exc)) from exc
-    return {"hosts": [module.safe_values(one) for one in found.found], "warnings": [*_warnings(found)]}
+        raise AnsibleParserError(module.safe_line(" ".join([str(exc), *overrides]))) from exc
+    return {"hosts": [module.safe_values(one) for one in found.found], "warnings": [*overrides, *_warnings(found)]}
 
 
 async def _look(context: Context) -> Hosts:

@@ -11,6 +11,7 @@ import math
 import typing as t
 
 from ansible.module_utils.basic import env_fallback
+from ansible.module_utils.errors import AnsibleFallbackNotFound
 
 from .._base.choices import InputError, one_of
 from .._base.notes import KINDS, Critical
@@ -72,8 +73,17 @@ class ArgumentSpec:
 def _from_environment(variable: str) -> t.Any:
     """The value of an environment variable, for an option that is not set. Ansible calls this."""
     value = env_fallback(variable)
+    # As in the nats CLI, empty means unset: a play cannot remove a variable. But a user's password can be empty.
+    if not value and variable != "NATS_PASSWORD":
+        raise AnsibleFallbackNotFound
     variables_used.add(variable)
     return value
+
+
+def variables_by_option() -> dict[str, str]:
+    """The connection options that have their values from the environment, each with its variable."""
+    variables = {name: one["fallback"][1][0] for name, one in CONNECTION.argument_spec.items() if "fallback" in one}
+    return {name: variable for name, variable in variables.items() if variable in variables_used}
 
 
 def _option(variable: str | None = None, **kwargs: t.Any) -> Spec:

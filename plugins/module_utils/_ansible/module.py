@@ -12,6 +12,7 @@ import dataclasses
 import functools
 import os
 import platform
+import re
 import signal
 import sys
 import sysconfig
@@ -29,12 +30,12 @@ from .._base.fold import fold
 from .._base.notes import Note, details, kinds
 from .._base.paths import is_address
 from .._base.progress import meter
-from .._base.text import each_text, shown, without_secrets
+from .._base.text import each_text, listing, shown, without_secrets
 from .._base.times import ANSIBLES, ASYNC
 from .._nats.errors import MissingLibraryError, NatsError, OptionsError
-from .._nats.options import Options, make_options
+from .._nats.options import Options, connected, context_overrides, make_options
 from .._repository.errors import CriticalWarningError
-from .argspec import CONNECTION, ArgumentSpec, critical, variables_used
+from .argspec import CONNECTION, ArgumentSpec, critical, variables_by_option, variables_used
 from .masking import Secrets
 from .result_file import bounded, check_result_file
 
@@ -50,6 +51,8 @@ _GAINS = {
     "cramjam": "smaller backups",
     "pyrage": "faster encryption",
 }
+#: Errors about files and object stores. Those with `other` can come from a connection to the wrong server.
+_ABOUT_STORAGE = re.compile(r"(path|store|file|manifest)_(?!other)|no_space|wrong_key|set_not_found|backup_invalid")
 _PLACE = "/opt/natsops"
 
 
@@ -155,6 +158,9 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
     full = CONNECTION.merge(spec) if connects else spec
     directory = _current_directory()
     tracker.reset()
+    variables_used.clear()
+    connected.clear()
+    overrides: list[Note] = []
     module = _Module(full)
     started, shown = time.monotonic(), dict[str, t.Any]()
     if connects and _import_error():
@@ -165,6 +171,7 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
         if directory != _current_directory():
             _refuse_relative_paths(full, module.params, directory)
         options = make_options(module.params) if connects else None
+        overrides = context_overrides(module.params, options, variables_by_option()) if options else []
         if options is not None and module._verbosity >= _SHOWS_CONNECTION:  # noqa: SLF001 - no public way to ask
             shown["connection"] = effective_connection(module.params, options)
         if module.params.get("result_file"):
@@ -186,7 +193,10 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
         outcome = dataclasses.replace(outcome, changed=True)
     # The copy takes the place of the original: Ansible makes more copies, and a result can have 50 MiB.
     outcome = dataclasses.replace(outcome, values=safe_values({**outcome.values, **shown}))
-    outcome = dataclasses.replace(outcome, warnings=(*module.arguments.warnings, *outcome.warnings))
+    outcome = dataclasses.replace(outcome, warnings=(*overrides, *module.arguments.warnings, *outcome.warnings))
+    # Neither a temporary server nor one that has no part in the error is worth naming.
+    if not connects or _ABOUT_STORAGE.match(str(getattr(outcome.failure, "error", "file_refused"))):
+        connected.clear()
     finish(module, outcome, time.monotonic() - started)
 
 
@@ -296,8 +306,24 @@ def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) ->
     err_code = getattr(failure, "err_code", None)
     if err_code is not None:
         values["err_code"] = err_code
-    module.fail_json(msg=safe_line(failure), error=word, **{k: v for k, v in values.items() if k != "error"})
+    streams = values.get("streams")
+    for one in streams if isinstance(streams, list) else ():
+        if isinstance(one, dict) and one.get("status") == "failed" and one.get("reason"):
+            one["reason"] = _with_servers(one["reason"])
+    module.fail_json(
+        msg=safe_line(_with_servers(str(failure))), error=word, **{k: v for k, v in values.items() if k != "error"}
+    )
     raise AssertionError("fail_json returned")
+
+
+def _with_servers(message: str) -> str:
+    """The message with the servers that the module has used, unless it names one."""
+    servers = list(dict.fromkeys(connected.values()))
+    if not servers or any(one in message for one in servers):
+        return message
+    where = f"Connected to {listing(servers, 3)}."
+    # A message without a period can end with a command, which people copy.
+    return f"{message} {where}" if message.endswith(".") else f"{where} {message}"
 
 
 # ------------------------------------------------------------
@@ -322,8 +348,8 @@ def _origin(name: str, params: t.Mapping[str, t.Any]) -> str:
     # A user without a password is a token.
     option = "user" if name == "token" and params.get("user") and not params.get("token") else name
     if params.get(option) is not None:
-        variable = next(iter(CONNECTION.argument_spec[option].get("fallback", (None, [""]))[1]))
-        return f"environment variable {variable}" if variable in variables_used else f"option {option}"
+        variable = variables_by_option().get(option)
+        return f"environment variable {variable}" if variable else f"option {option}"
     if name in ("user", "password", "token") and _in_address(params):
         return "server URL"
     return f"context {params['context']}" if params.get("context") else "default"

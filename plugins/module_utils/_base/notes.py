@@ -72,6 +72,7 @@ Notice = t.Literal[
     "clock_skew",
     "cluster_unknown",
     "consumer_idle",
+    "context_overridden",
     "data_lost",
     "declaration_ignored",
     "expires_soon",

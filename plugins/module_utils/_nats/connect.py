@@ -28,7 +28,7 @@ from .errors import AuthenticationError, ConnectError, MissingLibraryError, TlsE
 from .library import NATS_IMPORT_ERROR, load_websocket, nats_errors
 from .logins import callout_fields, login_arguments
 from .model import Json
-from .options import Options, without_secrets
+from .options import Options, connected, without_secrets
 
 # Seconds between two tries at an address that is away.
 _PAUSE = 0.2
@@ -240,7 +240,7 @@ async def _reach(options: Options, servers: t.Sequence[str], patience: float, do
             last = not deadline.left
             for server in servers:
                 try:
-                    return await _of_domain(await _open(options, server, tls, login), domain)
+                    client = await _of_domain(await _open(options, server, tls, login), domain)
                 except TroubleError as exc:
                     said[server] = trouble = exc.trouble
                     if trouble.kind is AuthenticationError:
@@ -248,6 +248,9 @@ async def _reach(options: Options, servers: t.Sequence[str], patience: float, do
                             return await _reach(renewed, servers, deadline.left, domain)
                         text = f"Cannot authenticate to {without_secrets(server)}: {trouble.cause}. {trouble.remedy}."
                         raise AuthenticationError(text) from exc
+                else:
+                    connected[tuple(options.servers)] = without_secrets(server)
+                    return client
             servers = [server for server in servers if said[server].away and not last]
             await asyncio.sleep(_PAUSE if servers else 0)
     except ImportError as exc:

@@ -18,6 +18,7 @@ import urllib.parse
 
 from .._base.choices import InputError
 from .._base.files import CERTIFICATE, CONTEXT, SECRET, file_size, read_text, unreadable
+from .._base.notes import Note
 from .._base.paths import path_of_url
 from .._base.shapes import not_json
 from .._base.spellings import TlsFirst, tls_first
@@ -25,6 +26,8 @@ from .._base.text import HIDDEN, secrets_in, shown
 from .errors import OptionsError
 
 DEFAULT_SERVER = "nats://127.0.0.1:4222"
+#: The server that this process last connected to, for each list of `servers`. Errors name them.
+connected: dict[tuple[str, ...], str] = {}
 _KEYS = ("credentials", "nkey_seed", "user_jwt", "user_seed")
 #: What a login in the task replaces of the context's. The rest is sent with it, for an auth callout.
 _REPLACES = {
@@ -114,6 +117,12 @@ class Options:
 
 def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | None = None) -> Options:
     """Build options from module parameters. They override those of their `context`. `None` means not set."""
+    options = _merge(params, environ)
+    _check(options)
+    return options
+
+
+def _merge(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | None = None) -> Options:
     merged: dict[str, t.Any] = {}
     if params.get("context"):
         merged.update(load_context(params["context"], environ))
@@ -122,6 +131,8 @@ def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | N
     given = {name: value for name, value in params.items() if name in names and value is not None}
     if given.get("servers") == []:
         raise OptionsError("servers is empty. List at least one URL, or omit the option.")
+    if given.get("password") == "" and not given.get("user"):
+        del given["password"]
     if given.get("user") and given.get("password") is None:
         # Like the command line: a user without a password is a token.
         given["token"] = given.pop("user")
@@ -129,9 +140,45 @@ def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | N
         merged.pop(name, None)
     merged.update(given)
     _take_login(merged, given)
-    options = Options(**merged)
-    _check(options)
-    return options
+    return Options(**merged)
+
+
+def context_overrides(params: t.Mapping[str, t.Any], used: Options, variables: t.Mapping[str, str]) -> list[Note]:
+    """Warnings about what the environment has changed in a context. `variables`: those that were used, by option."""
+    if not params.get("context") or not variables.keys() - {"context"}:
+        return []
+    context, found = params["context"], []
+
+    def warn(cause: str, options: t.Iterable[str], what: str, effect: str) -> None:
+        names = " and ".join(variables[one] for one in options if one in variables)
+        text = f"The environment ({names}) overrides the {what} of NATS context {context}{effect}."
+        found.append(Note("context_overridden", f"{text} Unset {names} to use the context.", cause=cause))
+
+    try:
+        meant = _merge({name: one for name, one in params.items() if name == "context" or name not in variables})
+        has_servers = "servers" in load_context(context)
+    except OptionsError as exc:  # the environment has replaced an invalid URL
+        warn("servers", ["servers"], "servers", f": using {', '.join(used.safe_servers())}. {str(exc).rstrip('.')}")
+        return found
+    if has_servers and not _endpoints(used) <= _endpoints(meant):
+        new, old = (", ".join(one.safe_servers()) for one in (used, meant))
+        warn("servers", ["servers"], "servers", f": using {new} instead of {old}")
+    login = ("user", *_SECRETS, *_KEYS)
+    changed = {
+        name for name in _FIELDS.values() if getattr(meant, name) and getattr(meant, name) != getattr(used, name)
+    }
+    if changed.intersection(login):
+        options = [name for name in variables if name in login and params[name]] or ["servers"]
+        warn("login", options, "login", f" for {', '.join(used.safe_servers())}")
+    for name in ("domain", "ca_cert", "client_cert"):
+        # Without a domain, the context means that of its server.
+        if name in changed or (name == "domain" and used.domain != meant.domain):
+            warn(name, [name], name, f": using {getattr(used, name)}")
+    return found
+
+
+def _endpoints(options: Options) -> set[tuple[str | None, int]]:
+    return {(one.hostname, one.port or 4222) for one in map(urllib.parse.urlsplit, options.servers)}
 
 
 def _take_login(merged: dict[str, t.Any], given: t.Mapping[str, t.Any]) -> None:

@@ -266,8 +266,9 @@ def test_the_playbook_of_the_readme(make_cluster: MakeCluster, tmp_path: Path) -
     production.stream_leader("ORDERS")
     (tmp_path / "play.yml").write_text(block_with("README.md", "hosts: localhost").text, encoding="utf-8")
 
-    # The variables of the environment would override those of a context.
-    command = f"unset {' '.join(LOGIN)}; ansible-playbook play.yml"
+    # The shell has the address and the login of production, which would override those of each context.
+    assert all(place.environment[name] for name in LOGIN)
+    command = "ansible-playbook play.yml"
     assert "changed=3" in place.output(command)
     assert oracle.dump(staging, "ORDERS") == oracle.dump(production, "ORDERS") == wanted
     meta = production.wait_meta_leader().monitor("/jsz")["meta_cluster"]

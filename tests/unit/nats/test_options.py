@@ -16,6 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.logins import login_arguments
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import (
     Options,
+    context_overrides,
     context_path,
     load_context,
     make_options,
@@ -159,3 +160,28 @@ def test_a_context_finds_its_secrets_in_files_and_in_the_environment(tmp_path: P
     found = load_context(context(tmp_path, user="u", password=f"file://{tmp_path}/secret", ca="file:///ca.pem"), {})
     assert (found["password"], found["ca_cert"]) == ("from a file", "/ca.pem")
     assert load_context(context(tmp_path, token="env://T"), {"T": "t"}) == {"token": "t"}
+
+
+@pytest.mark.parametrize(
+    ("fields", "environment", "causes"),
+    [
+        ({"url": "nats://u:secret@a"}, {"servers": ["nats://u:secret@b"]}, ["servers"]),
+        ({"url": "nats://a:4222,nats://b"}, {"servers": ["tls://A"]}, []),
+        ({}, {"servers": ["b"], "user": "u", "password": "secret"}, []),
+        ({"user": "u", "password": "secret"}, {"user": "u", "password": "secret"}, []),
+        ({"user": "u", "password": "secret"}, {"user": "secret"}, ["login"]),
+        ({"user": "u", "password": "secret"}, {"credentials": __file__}, ["login"]),
+        ({"url": "a", "token": "secret"}, {"servers": ["u:secret@a"]}, ["login"]),
+        ({"url": "u:secret@a"}, {"user": "v", "password": "secret"}, ["login"]),
+        ({"creds": "/missing/app.creds"}, {"credentials": __file__}, ["login"]),
+        ({"creds": __file__}, {"token": "secret"}, []),
+        ({"jetstream_domain": "A"}, {"domain": "B"}, ["domain"]),
+        ({"ca": "/missing/ca.pem"}, {"ca_cert": __file__}, ["ca_cert"]),
+    ],
+)
+def test_what_the_environment_overrides_in_a_context(tmp_path, fields, environment, causes):
+    params = {"context": context(tmp_path, **fields), **environment}
+    found = context_overrides(params, make_options(params), dict.fromkeys(environment, "NATS_X"))
+    assert [one.cause for one in found] == causes
+    assert all("NATS_X" in one and "secret" not in one for one in found)
+    assert not context_overrides(params, make_options(params), {})
