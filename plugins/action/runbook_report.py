@@ -27,6 +27,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report 
     Json,
     Report,
     add_warnings,
+    lead_with,
     now,
     plain,
     sentence_of,
@@ -58,15 +59,24 @@ class ActionModule(RunbookAction):
         own = credentials_dir.extend(self.own(task_vars, plan["paths"]), plain(plan.get("discovered") or {}))
         report, stats, files = self._conclude(plan, own, task_vars)
         add_warnings(report, plain(plan["unknown"]), first=True)
+        lead_with(report, [*plain(plan.get("overrides") or []), *self.overrides])
         job = task_vars.get("common_job")
         if job == "approved" and not check:
             failures.refuse_unconfirmed(report, plan["decision"])
-        report = complete(report, call_of(verb, task_vars, plain(plan["paths"])))
+        call = call_of(verb, task_vars, plain(plan["paths"]))
+        report = complete(report, call)
 
         stem, warnings = "", list[str]()
         if not check:
             stamp = report["finished_at"].replace("-", "").replace(":", "")
             stem = self._save(report, f"{own['reports']}/{verb}-{stamp}", files, task_vars)
+        unreachable = self.host_unreachable or (check and bool(plan.get("host_unreachable")))
+        if unreachable and report["outcome"] in ("refused", "failed"):
+            # Ansible compiles each import in every run.
+            from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import lost_host  # noqa: PLC0415
+
+            lost_host.advise(report, own, call, task_vars, self._templar)
+        if not check:
             for part in (functools.partial(self._measure, own), self._notify):
                 done = part(report, stem, task_vars)
                 warnings += texts(done.get("warnings"))
@@ -93,7 +103,7 @@ class ActionModule(RunbookAction):
             content=report,
             # The files of a job may vanish with it, and approvers have only its output.
             lines=terminal(report, f"{stem}.md" if stem else "", unabridged=bool(job), width=width),
-            host_unreachable=self.host_unreachable or (check and bool(plan.get("host_unreachable"))),
+            host_unreachable=self.host_unreachable or unreachable,
             ansible_stats={"data": {f"natsops_{verb}": {**outcome, **stats}}, "per_host": False, "aggregate": False},
             _ansible_verbose_override=True,
         )

@@ -6,19 +6,17 @@
 
 from __future__ import annotations
 
-import json
 import os
 import typing as t
-import uuid
 
 from ansible import constants, context
 from ansible.plugins.action import ActionBase
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import write_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.payload import pack
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.plan import Plan, layout
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.variables import Variables
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.host_files import content_of, stage
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
@@ -76,9 +74,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             **plan.public(),
             "warnings": list(dict.fromkeys(warnings)),
             "release": f"{paths['releases']}/{digest}",
-            "archive": _stage(archive, ".tar.gz"),
-            "configuration": {f"{paths['config']}/{name}": _stage(one.encode()) for name, one in plan.contents.items()},
-            "given": {os.path.normpath(path): _stage(_content(one)) for path, one in own["files"].items()},
+            "archive": stage(archive, ".tar.gz"),
+            "configuration": {f"{paths['config']}/{name}": stage(one.encode()) for name, one in plan.contents.items()},
+            "given": {os.path.normpath(path): stage(content_of(one)) for path, one in own["files"].items()},
         }
 
 
@@ -88,16 +86,3 @@ def _unknown(role: str, variables: Variables, task_vars: Json) -> list[str]:
     if unknown.refusal:
         raise InputError(unknown.refusal)
     return unknown.warnings
-
-
-def _content(value: t.Any) -> bytes:
-    """Before 2.19, Ansible parses text that looks like JSON. Its file lookup strips the newline that ends a key."""
-    text = value if isinstance(value, str) else json.dumps(value)
-    return text.removesuffix("\n").encode() + b"\n"
-
-
-def _stage(content: bytes, suffix: str = "") -> str:
-    """Write a file where the module copy keeps its `content`. Ansible removes that directory when it ends."""
-    path = os.path.join(constants.DEFAULT_LOCAL_TMP, uuid.uuid4().hex + suffix)
-    write_new(path, content)
-    return path

@@ -11,7 +11,7 @@ import os
 import typing as t
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
-from ansible_collections.natsops.jetstream.plugins.plugin_utils import evidence, relative_paths
+from ansible_collections.natsops.jetstream.plugins.plugin_utils import evidence, host_files, relative_paths
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import is_local
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import Json, ModuleAction
 
@@ -36,6 +36,8 @@ class CheckedAction(ModuleAction):
     def execute(self, name: str, args: Json, task_vars: Json, *, wrap_async: bool = False) -> Json:
         """Run a module, and return its result. That of an asynchronous task only names the job."""
         args = relative_paths.absolute_options(args) if self.from_user_directory else args
+        if is_local(self._connection.transport):
+            args = host_files.with_declared(args, task_vars, self._templar)
         result = super().execute(name, args, task_vars, wrap_async=wrap_async)
         return result if self._task.async_val else evidence.with_evidence(name, result)
 

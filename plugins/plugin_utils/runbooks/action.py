@@ -19,6 +19,7 @@ from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import is_number, read_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError, parse_place
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
@@ -80,6 +81,8 @@ class RunbookAction(CheckedAction):
     def __init__(self, *arguments: t.Any, **named: t.Any) -> None:
         super().__init__(*arguments, **named)
         keep_in_results(self)
+        #: The `context_overridden` warnings of all modules. They matter even where a runbook drops the others.
+        self.overrides: list[Detail] = []
 
     def given(self, task_vars: Json) -> Json:
         """The variables of the role. `<role>_peer` stands for `<role>_server`: the modules call a server a peer."""
@@ -142,7 +145,10 @@ class RunbookAction(CheckedAction):
                     return self.execute(name, task.args, task_vars)
                 return with_evidence(name, dict(self.other(name, task).run(task_vars=task_vars)))
 
-            return _readable(self.attempt(call, task_vars))
+            result = _readable(self.attempt(call, task_vars))
+            new = (one for one in result.get("warning_details") or () if one["code"] == "context_overridden")
+            self.overrides = details((*self.overrides, *new))
+            return result
 
         return t.cast("Ask", ask)
 

@@ -175,6 +175,17 @@ def add_warnings(report: Report, warnings: t.Sequence[str], *, first: bool = Fal
     report["warnings"] = fold(report["warning_details"])
 
 
+def lead_with(report: Report, warnings: t.Sequence[Detail]) -> None:
+    """Put these warnings of modules first. The runbook may have added them too, each with its account."""
+    others = [
+        one
+        for one in report["warning_details"]
+        if not any(one == in_account(first, one["account"] or "") for first in warnings)
+    ]
+    report["warning_details"] = details(warnings) + others
+    report["warnings"] = fold(report["warning_details"])
+
+
 def module_warnings(result: Result, account: str = "") -> Warnings:
     """The warnings of a module. `account`: the one that it ran for; each message then begins with it."""
     return [in_account(one, account) for one in result.get("warning_details") or ()]

@@ -26,7 +26,7 @@ SHARED = (
             *("account_files", "accounts", "commands", "copies", "copies_file", "declared", "fetch_path", "hooks"),
             *("identity_command", "identity_file", "kubernetes", "last_picture", "metrics", "notifications", "origin"),
             *("origin_domain", "reports", "repository", "safety_path", "salvage_path", "save_path", "server_binary"),
-            *("site", "store", "system"),
+            *("site", "store", "system", "credentials_dir", "ignore_accounts"),
         )
     ),
     "natsops_hosts",
