@@ -24,7 +24,7 @@ options:
     elements: dict
     suboptions:
       name:
-        description: Name of the account.
+        description: Name of the account. In operator mode it is only a label, and the login identifies the account.
         type: str
         required: true
       servers:

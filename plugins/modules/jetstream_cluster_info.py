@@ -215,6 +215,19 @@ account_ids:
     - Account names, keyed by account ID. Accounts that share a name are identified by ID throughout the result.
   returned: success
   type: dict
+logins:
+  description:
+    - In operator mode, the C(name), C(account_id) and login C(error) of each entry in O(accounts).
+    - If a login fails, C(account_id) is from its user JWT, or empty if that is unreadable.
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.3.0
+given_up_ids:
+  description: The account ID of each entry in O(given_up). An entry with the ID remains valid after a rename.
+  returned: success
+  type: dict
+  version_added: 1.3.0
 servers:
   description:
     - All responding servers and all unresponsive meta group members.

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import ssl
 from dataclasses import dataclass, field
@@ -220,6 +221,13 @@ class Setup:
                 if name not in ("SYS", "NOJS"):
                     account["jetstream"] = "enabled"
         return {"accounts": merge(accounts, options.accounts), "system_account": "SYS"}
+
+    def rename(self, account_id: str, name: str | None) -> None:
+        """Rename an account of the operator, or delete it with `None`. Servers see that after their next start."""
+        preload = self._shared["resolver_preload"]
+        claims = json.loads(base64.urlsafe_b64decode(preload.pop(account_id).split(".")[1] + "=="))["nats"]
+        if name is not None:
+            preload[account_id] = credentials.encode_jwt(self.operator, account_id, name, claims)
 
     def _jwt(self) -> dict[str, Any]:
         options = self.options

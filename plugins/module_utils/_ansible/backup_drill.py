@@ -15,10 +15,12 @@ import typing as t
 from .._base.changes import tracker
 from .._base.lookup import is_empty
 from .._base.notes import Note, stream_details
+from .._base.paths import is_account_id
 from .._base.threads import in_thread
 from .._base.times import format_ns, now, parse_ns, with_both_names
 from .._nats.errors import OptionsError
 from .._nats.model import Json
+from .._render.overview import Limits
 from .._repository.checks.backup import Backup, problems_json
 from .._repository.checks.batch import check_backups
 from .._repository.checks.reader import BackupReader, Query
@@ -34,6 +36,7 @@ from .._restore.send import Upload
 from .._sandbox.drill import Drill, DrillOptions, DrillRun
 from .argspec import OPENS, PROGRESS, ArgumentSpec, named, positive
 from .backup_info import local_backups, no_backups
+from .backup_report import open_accounts, overview_of
 from .module import Context, Outcome
 from .shared import sentences
 from .shared.sets import Selection, membership
@@ -131,6 +134,8 @@ def _find(
     path, selector = found.path, Selector(map(os.path.basename, readers), named(params), params["exclude"])
     chosen = {one: reader for one, reader in readers.items() if os.path.basename(one) in selector}
     backups = [one.backup for one in check_backups(chosen)]
+    if found.readers and query.set in ("", LATEST) and not query.before:
+        backups = _without_superseded(params, backups)
     for name in selector.named:
         if name not in {os.path.basename(one.path) for one in backups}:
             raise OptionsError(
@@ -149,6 +154,21 @@ def _find(
         )
     skipped = (note for one in found.readers for note in skipped_warnings(one.skipped(), one.used))
     return found, readers, backups, [*skipped, *selector.warnings("backup")]
+
+
+def _without_superseded(params: t.Mapping[str, t.Any], backups: list[Backup]) -> list[Backup]:
+    """The directory from before a rename only gets older, and would miss every recovery point objective."""
+
+    def directory(backup: Backup) -> str:
+        return os.path.basename(os.path.dirname(os.path.dirname(backup.path)))
+
+    owners = {directory(one): one.manifest.account for one in backups if one.manifest}
+    ids = list(filter(is_account_id, owners.values()))
+    if len(ids) == len(set(ids)):
+        return backups
+    accounts = overview_of(open_accounts(params), limits=Limits())["accounts"]
+    old = {os.path.basename(one["directory"]) for one in accounts if "superseded_by" in one}
+    return [one for one in backups if directory(one) not in old]
 
 
 def sample(backups: t.Sequence[Backup], wanted: str | None) -> list[Backup]:

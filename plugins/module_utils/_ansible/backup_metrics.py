@@ -128,10 +128,14 @@ def _measure(context: Context) -> Outcome:
     )
     retired = set()
     for account in found["accounts"]:
-        samples += metrics.of_account(account, found["problems"], params["interval"])
+        own = list(metrics.of_account(account, found["problems"], params["interval"]))
+        if superseded := "superseded_by" in account:
+            retired.add((own[0].labels["place"], account["account"]))
+        else:
+            samples += own
         updates = not context.check_mode and names & {os.path.basename(account["directory"]), account["named"]}
         for one in repositories[account["directory"]].copies(places if updates else None):
-            if one.retired:
+            if one.retired or superseded:
                 retired.add((one.place, account["account"]))
             else:
                 samples += metrics.of_copy(account, one.place, one.newest, params["interval"])

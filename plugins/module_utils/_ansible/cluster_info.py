@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import functools
+import math
 import time
 import typing as t
 from collections import Counter, defaultdict
@@ -17,6 +18,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from .._base.notes import Note
 from .._base.text import count, listing
+from .._cluster.accounts import AccountIndex
 from .._cluster.findings import copies, sourcing, strays, usage
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
 from .._cluster.findings.health import Held, by_item, find, on_silent_servers, unasked_accounts, without_server
@@ -40,13 +42,16 @@ from .module import Context, Outcome
 from .shared.cluster import watching
 from .shared.inventory import (
     HOLDINGS,
-    Known,
+    Evidence,
     histories,
+    identify,
     inventory_of,
+    match_accounts,
     older_backups,
     read_backups,
     read_last_picture,
     streams_without_copy,
+    superseded_at,
     unassigned_streams,
     vanished,
 )
@@ -79,6 +84,7 @@ async def info(context: Context) -> Outcome:
     lists = _lists_streams(params["streams"])
     place = await open_place(context)
     async with watching(context) as watch:
+        await identify(context, {})  # Servers list an empty account only after its first login.
         try:
             picture = await watch.settle(params["sample_interval"])
         except NotSystemAccountError as exc:
@@ -89,16 +95,19 @@ async def info(context: Context) -> Outcome:
         astray = await _strays(context, watch, picture, params["sample_interval"])
         of_origins = await sourcing.findings(watch, picture, params["sample_interval"])
         of_usage = await usage.findings(watch, picture, params["sample_interval"])
-        known = newest_known(context, place)
+        known = await _evidence(context, picture.accounts, map(of_live, picture.streams), place)
         held = await _held_by(context, picture, known, without_jetstream(picture))
         nowhere, unlisted, silent = await streams_without_copy(context, watch, picture)
     losses_found, warnings = await asyncio.to_thread(_lost, context, picture, held, known, place)
-    gone = _gone(context, picture)
+    gone = _gone(context, known.accounts)
     losses_found = [*without_server([key for key in nowhere if key not in gone], losses_found)]
     # The remedy of a difference would replace a stray copy.
     differences = [one for one in differences if all(one.stream.label != other.stream.label for other in astray)]
     of_copies = (*strays.findings(picture, astray), *copies.findings(picture, differences))
-    of_accounts = (*on_silent_servers(picture, held), *unasked_accounts(picture, held, silent))
+    of_accounts = (
+        *on_silent_servers(picture, held),
+        *unasked_accounts(picture, held, silent, await _refused(context, picture)),
+    )
     found = find(picture, (*of_copies, *of_origins, *of_usage, *losses_found, *of_accounts))
     values = {
         "schema": SCHEMA,
@@ -106,6 +115,7 @@ async def info(context: Context) -> Outcome:
         "missing": [*_missing(picture), *_notes(held), *unlisted],
         **picture_values(await asyncio.to_thread(_with_merge_times, picture, known, place), streams=lists),
         **_summary(context, picture.streams),
+        **_identities(context, known.accounts),
         **finding_values(strays.held_back(found, astray)),
         "stray_copies": [strays.values(picture, one) for one in astray],
         "differing_replicas": [copies.values(picture, one) for one in differences],
@@ -122,9 +132,25 @@ async def info(context: Context) -> Outcome:
     return Outcome(False, values, warnings=tuple(warnings))
 
 
-def _merge_times(known: Known, accounts: t.Mapping[str, str], place: RemoteSets | None) -> t.Callable[[State], int]:
+async def _refused(context: Context, picture: Picture) -> dict[str, str]:
+    """The accounts whose logins failed, each with the error."""
+    accounts = await identify(context, picture.accounts)
+    return {accounts.of_login(name): error for name, (_account_id, error) in context.logins.items() if error}
+
+
+def _identities(context: Context, accounts: AccountIndex) -> Json:
+    """The results `logins` and `given_up_ids`."""
+    tried = (name for name in accounts.logins if name in context.logins)
+    accepted = zip(context.params["given_up"], given_up(context, accounts))
+    return {
+        "logins": [{"name": one, "account_id": accounts.logins[one], "error": context.logins[one][1]} for one in tried],
+        "given_up_ids": {label: accounts.id_of(one.account) for label, one in accepted},
+    }
+
+
+def _merge_times(known: Evidence, place: RemoteSets | None) -> t.Callable[[State], int]:
     """Returns a lookup of the time of a stream's last merge, in the merge log beside its newest backup."""
-    paths = {(one.account, one.stream): one.path for one in newest(known[0], accounts)}
+    paths = {(one.account, one.stream): one.path for one in newest(known.backups)}
     opened = {
         one.path: history.logs for history in (place.accounts.values() if place else ()) for one in history.newest
     }
@@ -142,13 +168,13 @@ def _merge_times(known: Known, accounts: t.Mapping[str, str], place: RemoteSets 
     return last_merge
 
 
-def _with_merge_times(picture: Picture, known: Known, place: RemoteSets | None) -> Picture:
+def _with_merge_times(picture: Picture, known: Evidence, place: RemoteSets | None) -> Picture:
     """For `merged_at`."""
-    last_merge = _merge_times(known, picture.accounts, place)
+    last_merge = _merge_times(known, place)
     streams = (
         dataclasses.replace(one, traits=one.traits._replace(merged=last_merge(of_live(one)))) for one in picture.streams
     )
-    return dataclasses.replace(picture, streams=tuple(streams)) if known[0] else picture
+    return dataclasses.replace(picture, streams=tuple(streams)) if known.backups else picture
 
 
 async def _strays(context: Context, watch: Watch, picture: Picture, interval: float) -> list[strays.Stray]:
@@ -176,14 +202,14 @@ def _summary(context: Context, streams: t.Iterable[t.Any]) -> Json:
     return {"summary": [{"account": name, **totals[name]} for name in sorted(totals)]}
 
 
-def _gone(context: Context, picture: Picture) -> set[Key]:
+def _gone(context: Context, accounts: AccountIndex) -> set[Key]:
     """Streams that a person has given up completely."""
-    return {(one.account, one.stream) for one in given_up(context, picture.accounts) if one.last_seq is None}
+    return {(one.account, one.stream) for one in given_up(context, accounts) if one.last_seq is None}
 
 
-async def _held_by(context: Context, picture: Picture, known: Known, peers: t.Iterable[str]) -> Held:
+async def _held_by(context: Context, picture: Picture, known: Evidence, peers: t.Iterable[str]) -> Held:
     """What only each of `peers` has, by the sources in the options. Streams that were given up are left out."""
-    gone = _gone(context, picture)
+    gone = _gone(context, known.accounts)
     return {
         picture.server(peer).label: (await inventory_of(context, picture, peer, known)).without(gone)
         for peer in sorted(peers)
@@ -196,7 +222,7 @@ def _notes(held: Held) -> list[str]:
 
 
 def _lost(
-    context: Context, picture: Picture, held: Held, known: Known, place: RemoteSets | None
+    context: Context, picture: Picture, held: Held, known: Evidence, place: RemoteSets | None
 ) -> tuple[list[Finding], list[Note]]:
     """Findings about streams that lost messages since the backups and the picture in the options."""
     elsewhere = {(one.account, one.stream) for one, _servers in by_item(held) if not one.consumer}
@@ -204,7 +230,7 @@ def _lost(
     unlisted = picture.names(silent) if silent else ""
     live = [of_live(stream) for stream in picture.streams]
     at = picture.server_time_ns
-    return losses(context, live, picture.accounts, known, place, at, known_elsewhere=elsewhere, unlisted=unlisted)
+    return losses(context, live, known, place, at, known_elsewhere=elsewhere, unlisted=unlisted)
 
 
 def _missing(picture: Picture) -> list[str]:
@@ -261,10 +287,11 @@ async def _of_account(
         findings.extend(_finding("consumer", f"{account} > {view.name} > {name}") for name in durable)
     findings.extend(_finding("stream", f"{account} > {name}") for name in listed.missing)
     elsewhere = {(account, name) for name in (*listed.missing, *listed.offline)}
-    known, live = newest_known(context, place), [of_live(view) for view in views]
+    live = [of_live(view) for view in views]
+    known = await _evidence(context, {ident: account}, live, place)
     at = min((time_ns(one.answered_at) for one in listed.items), default=0)
     lost, warnings = await asyncio.to_thread(
-        losses, context, live, {ident: account}, known, place, at, known_elsewhere=elsewhere, only=account
+        losses, context, live, known, place, at, known_elsewhere=elsewhere, only=account
     )
     findings.append(_only_account(account))
     missing = [
@@ -282,6 +309,7 @@ async def _of_account(
         "meta": None,
         "streams": streams if lists else [],
         **_summary(context, views),
+        **_identities(context, known.accounts),
         **finding_values((*lost, *findings)),
     }
     return Outcome(False, values, warnings=tuple(warnings))
@@ -330,13 +358,13 @@ def _only_account(account: str) -> Finding:
 # Compares live streams with the backups and the picture in the options of a module.
 
 
-def given_up(context: Context, accounts: t.Mapping[str, str]) -> list[Accepted]:
-    """The streams of `given_up`, with or without `@ SEQUENCE` and `@ TIME`. Raises OptionsError for wrong entries.
-
-    `accounts` maps ids to names.
-    """
-    found = [_given_up(label) for label in context.params["given_up"]]
-    return [dataclasses.replace(one, account=accounts.get(one.account, one.account)) for one in found]
+def given_up(context: Context, accounts: AccountIndex) -> list[Accepted]:
+    """The streams of `given_up`, with or without `@ SEQUENCE` and `@ TIME`. Raises OptionsError for wrong entries."""
+    # Runbooks store entries with a time. Before 1.3.0, those had the account's name at that time.
+    return [
+        dataclasses.replace(one, account=(accounts.of_stored if one.until else accounts.of_input)(one.account))
+        for one in map(_given_up, context.params["given_up"])
+    ]
 
 
 def _given_up(label: str) -> Accepted:
@@ -364,17 +392,20 @@ async def open_place(context: Context) -> RemoteSets | None:
     return await asyncio.to_thread(place_streams.RemoteSets, context.params)
 
 
-def newest_known(context: Context, place: RemoteSets | None) -> Known:
-    """The newest backups in `backups` and at the place, and warnings about those that cannot be used."""
+async def _evidence(
+    context: Context, names: t.Mapping[str, str], live: t.Iterable[State], place: RemoteSets | None
+) -> Evidence:
+    """The contents of `last_picture`, `backups` and `place`."""
     backups, warnings = read_backups(context)
-    return [*backups, *(place.newest if place else ())], warnings
+    known = [*backups, *(place.newest if place else ())], warnings
+    last = await asyncio.to_thread(read_last_picture, context)
+    return match_accounts(await identify(context, names), live, last, known, map(_given_up, context.params["given_up"]))
 
 
 def losses(
     context: Context,
     live: t.Iterable[State],
-    accounts: t.Mapping[str, str],
-    from_backups: Known,
+    evidence: Evidence,
     place: RemoteSets | None,
     at_ns: int,
     *,
@@ -384,15 +415,19 @@ def losses(
 ) -> tuple[list[Finding], list[Note]]:
     """Findings about streams that lost messages, and warnings about backups that cannot be used.
 
-    `accounts` maps ids to names; `from_backups`: the result of `newest_known`; `at_ns`: the server time.
+    `at_ns`: the server time.
     `only`: the account of `live`, if there is only one. It may wait for the place, so call it in a thread.
     """
-    backups, warnings = from_backups
-    last = read_last_picture(context)
+    accounts, last, backups, warnings = evidence
     sets = [*histories(context), *(place.accounts.values() if place else ())]
     gone, accepted = vanished(sets, accounts)
-    protected = (dataclasses.replace(one, account=accounts.get(one.account, one.account)) for one in gone)
-    known = [one.earlier() for one in (*newest(backups, accounts), *protected)]
+    # The first backup in a new directory was not compared with the old one. That remains evidence until a later
+    # cluster state proves that nothing was lost. No backup run updates it, so it must not count for longer.
+    proven = last.taken if last and not last.without_backups else 0.0
+    ended = superseded_at(sets)
+    current = newest(one for one in backups if ended(one) == math.inf)
+    earlier = newest(one for one in backups if ended(one) < math.inf)
+    known = [one.earlier() for one in (*current, *earlier, *gone) if ended(one) > proven]
     pictured = [Earlier(one, last.taken, proves=not last.without_backups) for one in last.states] if last else []
     if only:
         known = [one for one in known if one.state.account == only]
@@ -402,11 +437,12 @@ def losses(
         known,
         pictured,
         older=older_backups(sets, accounts),
-        last_merge=_merge_times(from_backups, accounts, place),
+        last_merge=_merge_times(evidence, place),
         known_elsewhere=known_elsewhere,
         unlisted=unlisted,
         accepted=[*given_up(context, accounts), *accepted],
         at_ns=at_ns,
+        accounts=accounts,
     )
     return found, [*warnings, *(note for one in sets for note in one.warnings)]
 

@@ -8,21 +8,32 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import math
 import typing as t
 
 from .._base.notes import Note
+from .._base.paths import is_account_id
 from .._base.progress import meter
 from .._cluster import release_lines
+from .._cluster.accounts import AccountIndex
 from .._cluster.changes import requests
 from .._cluster.changes.rescue import Rescue, known_states, plan_rescue
 from .._cluster.errors import ClusterError, RefusedError
-from .._cluster.picture.model import Picture
+from .._cluster.picture.model import Picture, of_live
 from .._cluster.watch import Watch
 from .._nats.errors import OptionsError
 from .argspec import PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.cluster import SILENT, changing, need_cluster, unless_cut_off, wait_until_disconnected
-from .shared.inventory import BACKUPS, LAST_PICTURE, read_backups, read_last_picture
+from .shared.inventory import (
+    BACKUPS,
+    LAST_PICTURE,
+    histories,
+    match_accounts,
+    read_backups,
+    read_last_picture,
+    superseded_at,
+)
 
 RESCUE = (
     ArgumentSpec(
@@ -81,14 +92,21 @@ async def rescue(context: Context) -> Outcome:
     params = context.params
     wanted, given = _quorum(params["quorum_needed"]), _known_states(params["known_states"])
     last, (backups, unusable) = await asyncio.to_thread(read_last_picture, context), read_backups(context)
+    sets = histories(context) if any(is_account_id(one.account) for one in backups) else []
     if params["place"]:
         from .shared.place_streams import RemoteSets  # noqa: PLC0415  it loads slowly
 
-        backups += (await asyncio.to_thread(RemoteSets, params)).newest
+        place = await asyncio.to_thread(RemoteSets, params)
+        backups += place.newest
+        sets += place.accounts.values()
+    # A directory from before a rename still has the streams that were deleted since.
+    ended = superseded_at(sets)
+    backups = [one for one in backups if ended(one) == math.inf]
 
     def planned(picture: Picture) -> Rescue:
-        states = {picture.accounts.get(account, account): streams for account, streams in given.items()}
-        known = known_states(picture, states, last, backups)
+        stored = match_accounts(AccountIndex(picture.accounts), map(of_live, picture.streams), last, (backups, []))
+        states = {stored.accounts.of_input(account): streams for account, streams in given.items()}
+        known = known_states(picture, states, stored.last, stored.backups)
         rescue = plan_rescue(picture, params["confirmed_dead"], wanted, known, params["accept_stale"], params["fenced"])
         plan = dataclasses.replace(rescue.plan, warnings=(*rescue.plan.warnings, *unusable))
         return dataclasses.replace(rescue, plan=plan)

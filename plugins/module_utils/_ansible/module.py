@@ -64,6 +64,8 @@ class Context:
     check_mode: bool
     options: Options | None
     started: float = dataclasses.field(default_factory=time.monotonic)
+    #: For each entry in `accounts` that has tried to log in: its account ID, and the error, if any.
+    logins: dict[str, tuple[str, str]] = dataclasses.field(default_factory=dict)
 
     @property
     def took(self) -> float:

@@ -44,7 +44,7 @@ from .._nats.subjects import may_publish
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 from .shared.cluster import changing, server_name, wait_options
-from .shared.inventory import HOLDINGS, account_api, account_options, inventory_of
+from .shared.inventory import HOLDINGS, account_api, account_options, identify, inventory_of
 from .shared.membership import (
     check_leader,
     left_degraded,
@@ -81,7 +81,8 @@ async def evacuate(context: Context) -> Outcome:
             return Outcome(False, _values(context, Plan(named[0], False), named, []), warnings=non_members)
         leaving = [(one, await inventory_of(context, picture, one.peer)) for one in targets or named[:1]]
         peers = {one.peer for one, _inventory in leaving}
-        given = [picture.accounts.get(name, name) for name in account_options(context)]
+        accounts = await identify(context, picture.accounts)
+        given = list(map(accounts.of_login, accounts.logins))
         plan = plan_evacuation(picture, leaving, everything=everything, accounts=given)
         moved = to_move(picture, peers, everything=everything)
         streams, at_risk = [stream.label for stream in moved], sources_at_risk(picture, moved)
@@ -282,16 +283,16 @@ class Accounts:
     """The JetStream APIs of accounts by their names, each opened when it is first needed."""
 
     def __init__(self, context: Context, picture: Picture, stack: contextlib.AsyncExitStack) -> None:
-        self._names = picture.accounts
-        self._options = {self._names.get(name, name): (name, one) for name, one in account_options(context).items()}
+        self._context, self._names = context, picture.accounts
         self._stack = stack
         self._opened: dict[str, JetStream] = {}
 
     async def api(self, account: str) -> JetStream:
         """The API of an account that has an entry in `accounts`."""
         if account not in self._opened:
-            name, given = self._options[account]
-            self._opened[account] = await self._stack.enter_async_context(account_api(name, given, self._names))
+            name = (await identify(self._context, self._names)).login_of(account)
+            given = account_options(self._context)[name]
+            self._opened[account] = await self._stack.enter_async_context(account_api(name, given))
         return self._opened[account]
 
 

@@ -15,6 +15,7 @@ from .._base.notes import Note
 from .._base.progress import meter
 from .._base.text import count
 from .._cluster import release_lines
+from .._cluster.accounts import AccountIndex
 from .._cluster.changes import requests
 from .._cluster.changes.plan import Plan, reasons_of
 from .._cluster.changes.removal import only_accepted, plan_removal, plan_stream_removal
@@ -35,7 +36,7 @@ from .shared.cluster import (
     wait_options,
     wait_until_disconnected,
 )
-from .shared.inventory import HOLDINGS, account_api, account_options, inventory_of
+from .shared.inventory import HOLDINGS, account_api, account_options, identify, inventory_of
 from .shared.membership import (
     check_leader,
     hopeless,
@@ -139,14 +140,18 @@ class _StreamGroup(_MetaGroup):
             )
         self._owner, self._login = next(iter(logins.items()))
 
+    def _account(self, picture: Picture) -> str:
+        logins = {name: account_id for name, (account_id, _error) in self._context.logins.items()}
+        return AccountIndex(picture.accounts, logins).of_login(self._owner)
+
     def _matching(self, picture: Picture) -> tuple[Stream, ...]:
-        key = (picture.accounts.get(self._owner, self._owner), self._params["stream"])
+        key = (self._account(picture), self._params["stream"])
         return tuple(one for one in picture.streams if (one.account, one.name) == key)
 
     def _stream(self, picture: Picture) -> Stream:
         for stream in self._matching(picture):
             return stream
-        account = picture.accounts.get(self._owner, self._owner)
+        account = self._account(picture)
         known = sorted(stream.name for stream in picture.streams if stream.account == account)
         raise ClusterError(
             f"No live server has a replica of stream {self._params['stream']!r} in account {account}. Known streams: "
@@ -171,7 +176,7 @@ class _StreamGroup(_MetaGroup):
 
     def values(self, picture: Picture, without: str = "") -> dict[str, t.Any]:
         replicas = [one for stream in self._matching(picture) for one in stream.group.replicas if one.peer != without]
-        label = f"{picture.accounts.get(self._owner, self._owner)} > {self._params['stream']}"
+        label = f"{self._account(picture)} > {self._params['stream']}"
         return {"stream": label, "members": sorted(one.name or one.peer for one in replicas)}
 
     def not_in_it(self, picture: Picture) -> Note:
@@ -191,7 +196,7 @@ class _StreamGroup(_MetaGroup):
         takes_id = release_lines.stream_peer_takes_id(release_lines.oldest_line(picture))
         name = target.peer if takes_id or not target.name else target.name
         what = f"removal of {target.label} from {stream.label}"
-        async with account_api(self._owner, self._login, picture.accounts) as api:
+        async with account_api(self._owner, self._login) as api:
             try:
                 await api.call(f"STREAM.PEER.REMOVE.{stream.name}", {"peer": name}, what=what)
             except RequestTimeoutError:
@@ -222,6 +227,7 @@ async def remove(context: Context) -> Outcome:
     async with changing(context) as watch:
         group = (_StreamGroup if context.params["stream"] else _MetaGroup)(context, watch)
         picture = await settled(watch)
+        await identify(context, picture.accounts)
         silent = {group.target(picture).peer}
         if not hopeless(picture) and await wait_until_disconnected(context, watch, picture, silent):
             picture = await settled(watch)

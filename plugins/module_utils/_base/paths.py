@@ -99,6 +99,11 @@ def child(parent: str, name: object, *, ours: bool = False) -> str:
     return os.path.join(parent, str(name))
 
 
+def is_account_id(account: str) -> bool:
+    """Whether it is an account's public key, which identifies the account in operator mode."""
+    return re.fullmatch("A[A-Z2-7]{55}", account) is not None
+
+
 def account_directory_name(account: str) -> str:
     """Return the name of an account's directory.
 

@@ -115,10 +115,15 @@ class Options:
         return [without_secrets(server) for server in self.servers]
 
 
-def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | None = None) -> Options:
-    """Build options from module parameters. They override those of their `context`. `None` means not set."""
+def make_options(
+    params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | None = None, *, defer_login: bool = False
+) -> Options:
+    """Build options from module parameters. They override those of their `context`. `None` means not set.
+
+    `defer_login`: an unreadable credentials or seed file is an error only for the connection that uses it.
+    """
     options = _merge(params, environ)
-    _check(options)
+    _check(options, () if defer_login else ("credentials", "nkey_seed"))
     return options
 
 
@@ -207,8 +212,8 @@ def _check_file(name: str, path: str) -> None:
         raise OptionsError(f"{name}: the file {printable_path(path)} {unreadable(exc)}") from None
 
 
-def _check(options: Options) -> None:
-    for name in ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key"):
+def _check(options: Options, login_files: t.Iterable[str]) -> None:
+    for name in (*login_files, "ca_cert", "client_cert", "client_key"):
         if getattr(options, name):
             _check_file(name, getattr(options, name))
     if bool(options.client_cert) != bool(options.client_key):

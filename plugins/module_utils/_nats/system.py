@@ -195,14 +195,18 @@ class System:
         wanted = frozenset(server for server, data in probed.varz.items() if data.get("jetstream"))
         partial: frozenset[str] = frozenset()
         offset = 0
+        unsorted: set[str] = set()
 
-        def keep(data: Json) -> tuple[int, t.Any]:
-            return int(data.get("total") or 0), reduce(data)
+        def keep(data: Json) -> tuple[int, t.Any, int]:
+            return int(data.get("total") or 0), reduce(data), len(data.get("account_details") or ())
 
         while wanted:
             page = await self._page({**request, "limit": ACCOUNTS_PER_PAGE, "offset": offset}, wanted, limit, keep)
             for server in wanted & page.data.keys():
-                pages.setdefault(server, []).append(page.data[server][1])
+                total, reduced, accounts = page.data[server]
+                pages.setdefault(server, []).append(reduced)
+                if not total and accounts >= ACCOUNTS_PER_PAGE:
+                    unsorted.add(server)
             partial |= (wanted - page.data.keys()) & pages.keys()
             offset += ACCOUNTS_PER_PAGE
             wanted = frozenset(server for server in wanted & page.data.keys() if page.data[server][0] > offset)
@@ -212,6 +216,13 @@ class System:
                     "$SYS.REQ.SERVER.PING.JSZ",
                     f"the account list of {count(len(wanted), 'server')} has more than {MOST_PAGES} pages",
                 )
+        if unsorted:
+            # Before 2.10.28 and 2.11.2 there is no total, and the first page is a random sample. No offset returns
+            # the first account in sort order, so one response must have them all.
+            everything = {**request, "limit": MOST_PAGES * ACCOUNTS_PER_PAGE, "offset": 0}
+            page = await self._page(everything, frozenset(unsorted), limit, keep)
+            pages.update({server: [page.data[server][1]] for server in unsorted & page.data.keys()})
+            partial |= unsorted - page.data.keys()
         return dataclasses.replace(probed, pages=pages, partial=partial)
 
     async def _page(self, request: Json, wanted: frozenset[str], limit: float, keep: Reduce) -> Collector:

@@ -10,6 +10,7 @@ import datetime
 import statistics
 import typing as t
 
+from .._base.paths import is_account_id
 from .._base.text import count, duration, size
 from .._base.times import SECOND, parse_ns
 
@@ -45,9 +46,16 @@ def make_overview(
     path: str, accounts: t.Sequence[Json], disk: int, *, title: str = "", limits: Limits = _NO_LIMITS
 ) -> Json:
     """The whole content of a report."""
-    problems = [problem for account in accounts for problem in _problems(account, limits)]
+    accounts = _with_superseded(accounts)
+    problems = [
+        problem
+        for account in accounts
+        for problem in _problems(account, limits)
+        if "superseded_by" not in account or problem["id"] == "backup_damaged"
+    ]
+    current = [account for account in accounts if "superseded_by" not in account]
     problems.sort(key=lambda one: (SEVERITIES.index(one["severity"]), one["account"], one["stream"], one["set"]))
-    rows = [row for account in accounts for row in account["streams"]]
+    rows = [row for account in current for row in account["streams"]]
     cells = [cell for row in rows for cell in row["cells"].values()]
     held = [row["newest"] for row in rows if row["newest"] and "backed_up" in row["newest"]]
     ages = [cell["current_at"] for cell in held if cell.get("current_at")]
@@ -57,7 +65,7 @@ def make_overview(
         "path": path,
         "as_of": max((time for time in _times(accounts, cells) if time), default=""),
         "summary": {
-            "accounts": len(accounts),
+            "accounts": len(current),
             "streams": len(held),
             "sets": sum(len(account["sets"]) for account in accounts),
             "messages": sum(cell["messages"] for cell in held),
@@ -71,6 +79,23 @@ def make_overview(
         "problems": problems,
         "accounts": list(accounts),
     }
+
+
+def _with_superseded(accounts: t.Sequence[Json]) -> list[Json]:
+    """Add `superseded_by` to each directory whose account is now backed up into another one, as after a rename."""
+    by_id: dict[str, list[tuple[int, str, list[int]]]] = {}
+    for account in accounts:
+        whole = [one for one in account["sets"] if one["whole"] and one["finished_at"]]
+        if whole and is_account_id(account.get("account_id", "")):
+            last = parse_ns(whole[-1]["checked"] or whole[-1]["finished_at"])
+            times = [parse_ns(one["finished_at"]) for one in whole]
+            by_id.setdefault(account["account_id"], []).append((last, account["account"], times))
+    successors = {}
+    for *others, (_last, newest, its_times) in map(sorted, by_id.values()):
+        # Directories that received sets during the same period belong to separate jobs, and each must stay current.
+        ended = (name for last, name, times in others if not any(times[0] <= one <= last for one in its_times))
+        successors.update({name: {"superseded_by": newest} for name in ended})
+    return [{**account, **successors.get(account["account"], {})} for account in accounts]
 
 
 def _is(cell: Json, part: str, key: str, value: t.Any) -> bool:

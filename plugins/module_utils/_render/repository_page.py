@@ -130,6 +130,8 @@ def _account(account: Json) -> str:
     rows = [_row(row, shown) for row in account["streams"]]
     newest = next((one for one in account["sets"] if one["newest"]), None)
     about = [f'<span class="path">{text(account["directory"])}</span>']
+    if account.get("superseded_by"):
+        about.append(f"superseded by <code>{text(account['superseded_by'])}</code>")
     if account["named"] and account["named"] != account["account"]:
         about.append(f"account <code>{text(account['named'])}</code>")
     if newest and newest["set"]:

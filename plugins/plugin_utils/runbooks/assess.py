@@ -28,10 +28,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.report i
 from . import site_status
 from .report import Draft, Json, ResultEntry, module_warnings, result_entry, sentence_of
 from .shared import cluster, comparison, given_up, loss, pods, routes, strays, verdict
+from .shared.accounts import directory_ids, index_of, of_cluster
 from .shared.facts import BaseDecision, ClusterFacts
 from .shared.modules import BACKUP_INFO, BACKUP_REPORT, CLUSTER_INFO, Ask, checked, has_failed, ran
-from .shared.repository import account_named, newest_backups, store_options, time_span
-from .shared.results import Backups, Finding, Overview, Picture, Server, Stream
+from .shared.repository import newest_backups, newest_sets, only_older, store_options, time_span
+from .shared.results import Backups, Finding, Holding, Overview, Picture, Server, Stream
 from .shared.runbook import Runbook
 from .shared.sites import SiteVariables
 from .shared.statefulset import StatefulSet
@@ -57,6 +58,8 @@ _FATES = {
     "loses_data": "lose data",
 }
 _UNREADABLE = "file_refused"
+_NO_LOGIN = "account_without_login"
+_ADD_LOGIN = "Add a login for the account to jetstream_accounts or jetstream_credentials_dir"
 _QUORUM_LOST = "meta_quorum_lost"
 #: What to run for a finding.
 _NEXT = {
@@ -75,6 +78,7 @@ class Variables(ClusterVariables, SiteVariables, total=False):
     fail_on: str
     max_age: float
     max_unverified: float
+    ignore_accounts: list[str]
     sample_interval: float
     simulate_loss: list[str]
 
@@ -91,6 +95,7 @@ class Facts(ClusterFacts, total=False):
     reports: str
     fail_on: str
     max_age: float
+    ignore_accounts: list[str]
     overview: Overview
     simulations: list[SimulatedLoss]
     #: All accepted losses, and those that this run accepts.
@@ -116,6 +121,7 @@ class Facts(ClusterFacts, total=False):
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Add the cluster, the backups and the simulated losses to the facts, and return the decision."""
     facts.update({"reports": own["reports"], "fail_on": own["fail_on"], "max_age": own["max_age"]})
+    facts["ignore_accounts"] = [str(one) for one in own.get("ignore_accounts") or ()]
     facts["backups"] = ask(
         BACKUP_INFO, {"path": own["repository"], "set": "latest", "newest_only": True, **store_options(own)}
     )
@@ -235,14 +241,60 @@ def _without_backups(empty: str | None, backups: Backups) -> Finding:
     return _finding("no_backups", "critical", [], f"{detail} No stream was compared with a backup.", remedy)
 
 
+def _ignored(facts: Facts) -> set[str]:
+    return set(map(index_of(facts).of_input, facts.get("ignore_accounts") or ()))
+
+
+def _without_login(facts: Facts) -> set[str]:
+    """The accounts, with streams or with backups, that the backup runbook does not cover."""
+    picture, stored = ran(facts.get("cluster")), newest_sets(facts).keys()
+    if picture.get("scope") != "cluster" or "accounts" not in facts:
+        return set()
+    # Without a list, backups use the play's connection options, which can belong to any account that has backups.
+    lacking = {*_with_streams(picture), *stored} if facts["accounts"] else _with_streams(picture) - stored
+    return set(cluster.without_credentials(facts, lacking))
+
+
+def _with_streams(picture: Picture) -> set[str]:
+    streams: list[Stream | Holding] = [*(picture.get("streams") or ()), *(picture.get("only_on_dead") or ())]
+    return {one["account"] for one in streams if not is_transient(one["stream"])}
+
+
+def _account_of(finding: Finding) -> str:
+    """The account of a finding about streams."""
+    return finding["objects"][0].rpartition(" > ")[0] if finding["objects"] else ""
+
+
 def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
-    backups = ran(facts.get("backups"))
-    if facts.get("empty") or not backups or has_failed(backups):
-        return [_without_backups(facts.get("empty"), backups)]
+    backups, ignored = ran(facts.get("backups")), _ignored(facts)
+    lacking, used = _without_login(facts) - ignored, _with_streams(cluster)
+    remedy = f"{_ADD_LOGIN}. If it needs no backups, add it to jetstream_ignore_accounts."
     found: list[Finding] = []
-    stored = newest_backups(facts)
+    if facts.get("empty") or not backups or has_failed(backups):
+        found = [_without_backups(facts.get("empty"), backups)]
+        lacking = lacking if facts.get("accounts") else set()
+    else:
+        for one in (*_of_newest(facts, cluster), *_unprotected(facts, cluster)):
+            account = _account_of(one)
+            # The backups of a deleted account can only get older.
+            if account in ignored or (account in lacking - used and one["id"] != "backup_damaged"):
+                continue
+            found.append({**one, "remedy": remedy} if account in lacking and one["id"] in _NEXT else one)
+        found += _trends(facts, ignored | (lacking - used))
+    detail = "The account has streams but no login, so backups do not cover it."
+    unnamed = (lacking & used) - {_account_of(one) for one in found if one["id"] in _NEXT}
+    return [*found, *(_finding(_NO_LOGIN, "warning", [one], detail, remedy) for one in sorted(unnamed))]
+
+
+def _of_newest(facts: Facts, cluster: Picture) -> list[Finding]:
+    """The findings about the newest backup of each stream."""
+    found: list[Finding] = []
     limit = float(facts.get("max_age") or 0)
-    for (account, name), one in sorted(stored.items()):
+    # Only the directory from before a rename has these.
+    deleted = only_older(facts).keys() - {(one["account"], one["stream"]) for one in cluster.get("streams") or ()}
+    for (account, name), one in sorted(newest_backups(facts).items()):
+        if (account, name) in deleted:
+            continue
         label = f"{account} > {name}"
         drilled = str((one.get("last_drill") or {}).get("damage") or "")
         if drilled or not one["valid"]:
@@ -258,27 +310,31 @@ def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
         elif (age := one.get("age")) is not None and limit and age > limit:
             detail = f"The backup was last up to date {time_span(age)} ago, but assess_max_age is {time_span(limit)}."
             found.append(_finding("backup_old", "warning", [label], detail, "Run a backup."))
+    return found
+
+
+def _trends(facts: Facts, skipped: t.Container[str]) -> t.Iterator[Finding]:
+    index = index_of(facts)
     for problem in ran(facts.get("overview")).get("problems") or ():
-        if problem["id"] in TRENDS:
+        if problem["id"] in TRENDS and (account := index.of_stored(problem["account"])) not in skipped:
             remedy = "Verify the backups." if problem["id"] == "sets_unverified" else ""
-            found.append(_finding(problem["id"], "warning", [problem["account"]], problem["text"], remedy))
-    return [*found, *_unprotected(cluster, backups, stored)]
+            yield _finding(problem["id"], "warning", [account], problem["text"], remedy)
 
 
-def _unprotected(picture: Picture, backups: Backups, stored: t.Collection[tuple[str, str]]) -> t.Iterator[Finding]:
+def _unprotected(facts: Facts, picture: Picture) -> t.Iterator[Finding]:
     """The findings about streams that have no backup."""
-    ids = picture.get("account_ids") or {}
-    known = {account for account, _name in stored} | {account_named(one, ids) for one in backups.get("sets") or ()}
+    stored, ignored = newest_backups(facts), _ignored(facts)
+    known = {*(account for account, _name in stored), *newest_sets(facts)}
     bare: dict[str, list[str]] = {}
     unsupported: list[str] = []
     for one in picture.get("streams") or ():
         account, name = str(one["account"]), str(one["stream"])
-        if (account, name) not in stored and not is_transient(name):
+        if (account, name) not in stored and account not in ignored and not is_transient(name):
             labels = bare.setdefault(account, []) if _has_snapshots(picture, one) else unsupported
             labels.append(f"{account} > {name}")
     for account, labels in sorted(bare.items()):
         where = "missing from the newest backup set" if account in known else "the account has no backups"
-        remedy = "Run a backup. It needs the account in jetstream_accounts, and must not exclude the stream."
+        remedy = "Run a backup that does not exclude the stream."
         yield _finding("backup_missing", "critical", labels, f"Not backed up: {where}.", remedy)
     if unsupported:
         detail = "Not backed up: before 2.15, nats-server cannot snapshot memory streams."
@@ -448,10 +504,17 @@ def conclude(facts: Facts) -> Draft:
     report["details"] = {"findings": found, "status": decision["status"], "only_on_dead": cluster.get("only_on_dead")}
     counts = {word: sum(one["severity"] == word for one in found) for word in _NOUNS}
     if decision["status"] == "ok":
-        total = len(report["streams"])
+        ignored = _ignored(facts) & _with_streams(cluster)
+        total = sum(one["account"] not in ignored for one in report["streams"])
         held = f"{count(total, 'stream')} {is_or_are(total)} backed up and fully replicated."
+        skipped = [f"Ignored the backups of {listing(sorted(ignored))}."] if ignored else []
         report["sentence"] = " ".join(
-            ["Found no problems.", held if total else "There are no streams.", *_site_sentence(facts)]
+            [
+                "Found no problems.",
+                held if total or ignored else "There are no streams.",
+                *skipped,
+                *_site_sentence(facts),
+            ]
         )
     else:
         first = found[0]
@@ -484,13 +547,12 @@ def _evidence(facts: Facts, picture: Picture) -> list[str]:
     listed = listing((f"{one['name']} {one['version']}" for one in alive), 12)
     evidence.append(f"{count(len(alive), 'server')} responded: {listed}.")
     evidence += [*_pod_evidence(facts), *_only_on_dead(facts, picture)]
-    for one in (ran(facts.get("backups"))).get("sets") or ():
-        if one.get("newest"):
-            whole = "complete" if one["complete"] else "incomplete"
-            evidence.append(
-                f"{one['account']}: the newest backup set {one['set']} is {whole} and was last up to date "
-                f"{time_span(one['age'])} ago."
-            )
+    for account, one in sorted(newest_sets(facts).items()):
+        whole = "complete" if one["complete"] else "incomplete"
+        evidence.append(
+            f"{account}: the newest backup set {one['set']} is {whole} and was last up to date "
+            f"{time_span(one['age'])} ago."
+        )
     for result in facts.get("simulations", ()):
         simulation = result["simulation"]
         safe = "No data would be lost" if simulation["safe"] else "This failure would put data or availability at risk"
@@ -506,21 +568,25 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
         return go_on
     if any(one["id"] == _QUORUM_LOST for one in found):
         return [*_before_repair(facts, picture), cluster.quorum_command(picture)]
-    commands = comparison.restores_for(found)
+    lacking, before_backup = _without_login(facts), [*_taken_directories(facts), *_before_backup(picture)]
+    needed = {_account_of(one) for one in found if one["id"] in _NEXT or one.get("backup")} & lacking
+    needed.update(one["objects"][0] for one in found if one["id"] == _NO_LOGIN)
+    add = f"# Add a login for {listing(sorted(needed))} to jetstream_accounts or jetstream_credentials_dir."
+    commands = [*([add] if needed else ()), *comparison.restores_for(found)]
     for one in found:
-        known = _NEXT.get(str(one["id"]))
+        known = _NEXT.get(str(one["id"])) if _account_of(one) not in lacking else None
         if one["id"] == "member_dead":
             commands += _before_repair(facts, picture)
             commands += [run("node_loss", {"node_loss_server": name}) for name in cluster.dead_members(picture)]
         elif one["id"] == "restore_unfinished":
             account, _arrow, stream = one["objects"][0].rpartition(" > ")
-            commands.insert(0, finish(account, stream))
+            commands.insert(0, finish(index_of(facts).for_command(account), stream))
         elif one["id"] == "stream_missing" and picture.get("scope") == "cluster":
             commands.append(
                 f"# Start a server that matches the placement of {one['objects'][0]}, then: {PLAYBOOK}assess"
             )
         elif known and one["remedy"]:
-            commands += [*(_before_backup(picture) if known == "backup" else ()), PLAYBOOK + known]
+            commands += [*(before_backup if known == "backup" else ()), PLAYBOOK + known]
     return list(dict.fromkeys([*commands, *site_status.next_for(found)]))
 
 
@@ -531,6 +597,16 @@ def _before_repair(facts: Facts, picture: Picture) -> list[str]:
     if "accounts" in facts and (lacking or not facts["accounts"]):
         steps.append(f"# First add credentials for {listing(lacking) or 'all accounts'} to jetstream_accounts.")
     return steps
+
+
+def _taken_directories(facts: Facts) -> list[str]:
+    """A step for each entry whose backup would fail, because another account has had its name."""
+    owners = directory_ids(ran(facts.get("backups")))
+    return [
+        f"# First change the name of {name} in jetstream_accounts: that directory belongs to account {owners[name]}."
+        for name, account_id in index_of(facts).logins.items()
+        if account_id and owners.get(name, account_id) != account_id
+    ]
 
 
 def _before_backup(cluster: Picture) -> list[str]:
@@ -584,7 +660,8 @@ def _site_sentence(facts: Facts) -> list[str]:
 def _lag_of(facts: Facts, stream: Stream) -> Json:
     """The proven lag of a stream of the cluster, as more fields of an entry in a report's `streams`."""
     for one in site_status.mirrors(facts["lag"]) if facts.get("lag") else ():
-        if (one["account"], one["stream"]) == (stream["account"], stream["stream"]):
+        account = of_cluster(facts["cluster"]).names.get(facts["lag"].get("account_id", ""), one["account"])
+        if (account, one["stream"]) == (stream["account"], stream["stream"]):
             return {"mirror": one["state"], "mirror_lag": one["lag_seconds"]}
     return {}
 

@@ -35,6 +35,7 @@ from .report import (
     sentence_of,
 )
 from .shared import comparison, coverage, loss, strays, verdict
+from .shared.accounts import add_logins, of_cluster
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
 from .shared.repository import account_names, full_backups, listed_name, sets_for_names
@@ -192,6 +193,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         seen = ask(CLUSTER_INFO, {"streams": "summary", "sample_interval": comparison.BRIEF}, own["system"])
         kept = {key: value for key, value in seen.items() if key in _OF_CLUSTER}
         facts["cluster"] = t.cast("Picture", kept)
+        if seen.get("stray_copies") or seen.get("differing_replicas"):
+            add_logins(ask, own, seen)
+            facts["cluster"]["logins"] = seen.get("logins") or []
         facts.update({"streams": own["streams"], "exclude": own["exclude"], "saved_in": strays.place(own)})
         if seen.get("scope") == "cluster":
             decision["record_in"] = [facts["repository"], *facts.get("others", ())]
@@ -331,11 +335,12 @@ def decide(facts: Facts) -> Decision:
 
 def _selected(facts: Facts, result: t.Literal["stray_copies", "differing_replicas"]) -> list[tuple[str, StrayCopy]]:
     """The entries about the chosen streams, each with its account as the list has it."""
+    logins = of_cluster(ran(facts.get("cluster"))).logins
     return [
         (account, one)
         for one in ran(facts.get("cluster")).get(result) or ()
         for account in facts["accounts"]
-        if account in (one["account"], one["account_id"])
+        if (logins.get(account) or account) in (one["account"], one["account_id"])
         and one["stream"] in Selector([one["stream"]], facts["streams"], facts["exclude"])
     ]
 

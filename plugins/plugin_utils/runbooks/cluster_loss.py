@@ -26,10 +26,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states
 )
 
 from .report import Draft, Json, Loss, Step, Warnings, result_entry, sentence_of
-from .shared import account_jwts, cluster, comparison, coverage, drafts, restoring, saved_state, verdict
+from .shared import account_jwts, cluster, comparison, coverage, drafts, given_up, restoring, saved_state, verdict
+from .shared.accounts import index_of, source_ids, state_of
 from .shared.facts import RestoreRun, Source
 from .shared.modules import ACCOUNTS, CLUSTER_INFO, Ask, checked, has_failed, ran
-from .shared.repository import state_of, store_options, time_span
+from .shared.repository import store_options, time_span
 from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, SourceBackup
 from .shared.results import Accounts, Backup, Picture, Restore, Server
 from .shared.runbook import Runbook
@@ -393,6 +394,7 @@ def _conclude_streams(facts: Facts) -> Draft:
     rpo = round(max(ages), 1) if ages else None
     report["details"] = {"target": decision.get("target"), "sources": decision.get("sources"), "rpo_seconds": rpo}
     report["details"]["restored"] = restoring.restored(rows)
+    report["details"]["restored_ids"] = given_up.restored_ids(runs)
     report["changed"] = any(
         one.get("changed") for one in (facts.get("pushed", {}), *(run["result"] for run in runs))
     ) or (check and bool(plan) and bool(decision.get("confirmed")))
@@ -453,11 +455,18 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
     """
     found: list[Loss] = []
     pictured, cluster = facts.get("picture") or {}, ran(facts.get("cluster"))
-    ids = {**(cluster.get("account_ids") or {}), **(pictured.get("account_ids") or {})}
-    stored = {(ids.get(one["account"], one["account"]), one["stream"]): one for one in backups}
-    accounts = {ids.get(source["account"], source["account"]) for source in facts.get("sources") or ()}
+    index, ids = index_of(facts), source_ids(facts["sources"], facts["infos"]["results"]) if backups else {}
+    # The target can have other names than the saved state, and in a new deployment also other IDs.
+    saved = pictured.get("account_ids") or {}
+    into = {
+        saved.get(ids[one["account"]], one["account"]): one["into"]
+        for one in facts.get("sources") or ()
+        if one["account"] in ids
+    }
+    stored = {(one.get("into", one["account"]), one["stream"]): one for one in backups}
+    targets = given_up.restored_ids(runs or facts.get("previews") or ())
     replaced = {
-        (ids.get(run["source"]["into"], run["source"]["into"]), one["stream"])
+        (run["source"]["into"], one["stream"])
         for run in runs or facts.get("previews") or ()
         for one in restoring.streams_of(run)
         if one["status"] in restoring.CHANGED
@@ -466,11 +475,12 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
     names = (str(one["stream"]) for one in pictured.get("streams") or ())
     selector = Selector(names, facts.get("streams") or ["*"], facts.get("exclude") or ())
     for one in pictured.get("streams") or () if backups else ():
-        key = (str(one["account"]), str(one["stream"]))
-        if key[0] not in accounts or key[1] not in selector or is_transient(key[1]):
+        key = (into.get(one["account"], ""), str(one["stream"]))
+        if not key[0] or key[1] not in selector or is_transient(key[1]):
             continue
-        stays = key in live and (key not in replaced or facts.get("on_conflict") == "merge")
-        now, at_ns = of_entry(live[key]) if stays else None, int(server_time_of(cluster) * SECOND)
+        there = (index.of_login(targets.get(key[0], key[0])), key[1])
+        stays = there in live and (key not in replaced or facts.get("on_conflict") == "merge")
+        now, at_ns = of_entry(live[there]) if stays else None, int(server_time_of(cluster) * SECOND)
         found += _lost_of(of_entry(one), stored.get(key), now, at_ns)
     for run in runs:
         for left in restoring.streams_of(run):

@@ -17,7 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
 
 from .report import Draft, ResultEntry, Step, result_entry
-from .shared import cluster, comparison, drafts, loss
+from .shared import accounts, cluster, comparison, drafts, loss
 from .shared.facts import BaseDecision, ClusterFacts
 from .shared.modules import (
     CLUSTER_INFO,
@@ -95,6 +95,8 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     facts["cluster"] = checked(ask(CLUSTER_INFO, {"given_up": own["given_up"]}))
     cluster.need_picture(facts["cluster"])
     cluster.need_quorum(facts["cluster"])
+    accounts.add_logins(ask, own, facts["cluster"])
+    facts["entries"] = accounts.entries(facts)
     peers = check_names(own["server"], facts["cluster"])
     loss.need_store(ask, own)
     # If JetStream is off on the server, only the last picture shows what it holds.

@@ -117,23 +117,26 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     interval = 0 if "removal" in facts else None
     facts["cluster"] = checked(ask(CLUSTER_INFO, {**sources, "given_up": own["given_up"], "sample_interval": interval}))
     saved_state.read_for_repair(ask, own, facts)
-    state = _state(facts)
+    state, directories = _state(facts), loss.add_directories(ask, own, facts)
     if state == "dead":
         if "removal" in facts and not lost:
             facts["evacuation"] = ask(PEER_EVACUATE, {"peer": server, **sources}, check=True)
-        facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, check=True, last_picture=picture)
+        facts["previews_held"] = loss.each_account(
+            ask, own, ACCOUNT_HOLD, directories, check=True, last_picture=picture
+        )
         if _evacuates(facts):
             facts["starts"] = previews(supervisor, "start", facts["cluster"], [server])
         else:
             facts["fences"] = previews(supervisor, "stop", facts["cluster"], [server])
     elif state != "refused":
-        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True, last_picture=picture)
+        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, directories, check=True, last_picture=picture)
     if _holdings(facts):
         facts["backups"] = stored_backups(ask, own)
     if state == "removed":
         pattern = f'.*"(server|peer)": "({re.escape(str(server))}|{peer_id(str(server))})"'
         facts["earlier"] = records.has_repair(ask, own, "node_loss", server, pattern)
     decision = decide(facts)
+    decision["directories"] = directories
     if isinstance(supervisor, StatefulSet):
         if decision["action"] == "replace":
             supervisor.need_rights([*HOLD, *WIPE])
@@ -614,7 +617,7 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
 
 def outputs(own: Variables, decision: Decision) -> list[Output]:
     """The notes about held streams."""
-    return loss.held_notes(own) if any(step["step"] == "hold" for step in decision["plan"]) else []
+    return loss.held_notes(own, decision) if any(step["step"] == "hold" for step in decision["plan"]) else []
 
 
 def conclude(facts: Facts) -> Draft:

@@ -18,6 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
 from .shared import capacity, cluster, comparison, drafts, expiry, fence, loss, pods, routes, saved_state, verdict
+from .shared.accounts import entries, state_of
 from .shared.facts import BaseDecision, Output, Preview
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -35,7 +36,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
-from .shared.repository import newest_backups, source_options, state_of, store_options, stored_backups
+from .shared.repository import newest_backups, source_options, store_options, stored_backups
 from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
 from .shared.statefulset import HOLD, WIPE, StatefulSet
@@ -155,10 +156,12 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     state = saved_state.read_for_repair(ask, own, facts)
     if (place or facts["rescue_options"]["backups"]) and not has_failed(stored := stored_backups(ask, own)):
         facts["backups"] = stored
+    directories = loss.add_directories(ask, own, facts)
+    facts["entries"] = entries(facts)
     stale = facts["stale_survivors"] = _has_stale_survivors(facts, state)
     if meta.get("has_quorum") and meta.get("leader"):
         facts["previews"] = loss.each_account(
-            ask, own, ACCOUNT_RECOVER, check=True, last_picture=saved, stale_survivors=stale
+            ask, own, ACCOUNT_RECOVER, directories, check=True, last_picture=saved, stale_survivors=stale
         )
         if not all(one["alive"] for one in meta["members"]):
             # With the sources of the removal, so that both find the same losses.
@@ -174,8 +177,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         else:
             facts["fences"] = previews(supervisor, "stop", picture, off)
     decision = decide(facts)
+    decision["directories"] = directories
     if decision["action"] == "remove":
-        facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, check=True, last_picture=saved)
+        facts["previews_held"] = loss.each_account(ask, own, ACCOUNT_HOLD, directories, check=True, last_picture=saved)
     if not decision["led"] or (stale and decision["action"] == "remove"):
         decision["plan"] += _saved_changes(facts, state)
     else:
@@ -565,7 +569,7 @@ def outputs(own: Variables, decision: Decision) -> list[Output]:
     saves = [
         Output(f"{own['save_path']}/{account_directory_name(one['account'])}", "save_path") for one in decision["save"]
     ]
-    return saves if decision["action"] == "restore" else [*saves, *loss.held_notes(own)]
+    return saves if decision["action"] == "restore" else [*saves, *loss.held_notes(own, decision)]
 
 
 def conclude(facts: Facts) -> Draft:

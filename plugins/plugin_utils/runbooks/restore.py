@@ -10,18 +10,22 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, Note, details
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_account_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.accounts import AccountIndex
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
 
 from .report import Draft, Json
-from .shared import drafts, restoring, saved_state, strays
+from .shared import drafts, given_up, restoring, saved_state, strays
+from .shared.accounts import directories, directory_ids
 from .shared.facts import Source
-from .shared.modules import Ask, ran
-from .shared.repository import account_names, listed_name, sets_for_names
+from .shared.modules import INFO, Ask, ran
+from .shared.repository import account_names, listed_name, sets_for_names, stored_backups
 from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, Row, SourceBackup
 from .shared.results import Backups
 from .shared.runbook import Runbook
+from .shared.variables import connection_of
 
 
 class Variables(RestoreVariables, total=False):
@@ -41,6 +45,9 @@ class Facts(RestoreFacts, total=False):
     stream_name: str
     replace_confirm: list[str]
     called: Backups
+    #: In operator mode: the account ID of each entry that has logged in, and the names that the servers report, by ID.
+    logins: dict[str, str]
+    names: dict[str, str]
     saved_in: str
     #: Warnings about changes since the backup.
     reverted: list[Detail]
@@ -53,7 +60,11 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     facts.update({"accounts": names, "account": own["account"], "into": own["into"], "path": own["path"]})
     facts.update({"stream_name": own["stream_name"], "replace_confirm": own["replace_confirm"]})
     asked = [own["account"], own["into"], *(str(one).rpartition(" > ")[0] for one in own["replace_confirm"])]
-    facts["called"] = sets_for_names(ask, own, asked, names)
+    if any(key in one for one in own["accounts"] for key in ("credentials", "context")):
+        facts["called"] = stored_backups(ask, own)
+    else:
+        facts["called"] = sets_for_names(ask, own, asked, names)
+    _identify(ask, own, facts)
     options: Json = {name: own[name] for name in ("safety_backup", "critical_warnings", "accept_warnings")}
     if own["safety_path"]:
         # An empty value would hide the environment variable of the module.
@@ -66,6 +77,20 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
         text = f"Cannot check for configuration changes since the backup. {unusable}"
         facts["reverted"] = details([Note("not_compared", text, cause="saved_state")])
     return decision
+
+
+def _identify(ask: Ask, own: Variables, facts: Facts) -> None:
+    """Add `logins` and `names`, if the repository has account IDs."""
+    owners, chosen = directory_ids(facts["called"]), own["account"]
+    if not (owners and own["accounts"]):
+        return
+    facts.update({"logins": {}, "names": {}})
+    for name in sorted(facts["accounts"], key=lambda one: one != chosen):
+        found = ask(INFO, {"streams": []}, connection_of(own["accounts"], name, {}))
+        if account_id := found.get("account_id"):  # the preview reports a failed login
+            facts["logins"][name], facts["names"][account_id] = account_id, found["account"]
+            if name == chosen and owners.get(name) == account_id and own["into"] in ("", *facts["accounts"]):
+                return
 
 
 def decide(facts: Facts) -> RestoreDecision:
@@ -98,8 +123,11 @@ def decide(facts: Facts) -> RestoreDecision:
 def _sources(facts: Facts) -> list[Source]:
     accounts = list(facts["accounts"])
     chosen, into = (_listed(facts, str(facts.get(one) or "")) for one in ("account", "into"))
-    directories = {one["path"].split("/")[-2] for one in ran(facts.get("called")).get("sets") or ()}
-    if facts.get("account") in directories and chosen not in directories:
+    stored = {one["path"].split("/")[-2] for one in ran(facts.get("called")).get("sets") or ()}
+    if facts.get("logins") and chosen:
+        chosen, into = _by_id(facts, str(facts["account"]), into)
+        into = into if into != chosen else ""
+    elif facts.get("account") in stored and chosen not in stored:
         chosen, into = facts["account"], into or chosen  # The directory is not named after its account.
     name = facts.get("stream_name") or ""
     restoring.check_options(facts.get("options") or {}, "restore_options")
@@ -113,19 +141,70 @@ def _sources(facts: Facts) -> list[Source]:
             raise InputError("restore_into requires restore_account. Set it to the account that was backed up.")
     elif chosen:
         one_of(chosen, accounts, "restore_account")
+    pairs = [(chosen, into or chosen)] if chosen else [(_directory(facts, one), one) for one in accounts]
     if "stored" in facts:
         variable = "restore_account" if chosen else "an account in restore_accounts"
-        for account in [chosen] if chosen else accounts:
+        for account, _into in pairs:
             restoring.check_stored(account, facts["stored"], str(facts["repository"]), variable)
     streams = facts.get("streams") or []
     if name and (not chosen or len(streams) != 1 or "*" in streams[0]):
         raise InputError(
             "restore_stream_name requires restore_account and exactly one stream in restore_streams, without wildcards."
         )
-    return [{"account": one, "into": into or one, "stream_name": name} for one in ([chosen] if chosen else accounts)]
+    # Two entries can have logins of one account.
+    return [{"account": one, "into": target, "stream_name": name} for one, target in dict(pairs).items()]
+
+
+def _by_id(facts: Facts, account: str, into: str) -> tuple[str, str]:
+    """The directory and the entry for `restore_account`, which is a directory, an entry, an ID or a name."""
+    owners, index = directory_ids(facts["called"]), AccountIndex(logins=facts["logins"])
+    by_account = directories(index, facts["called"])
+    # A set name belongs to one directory. Printed commands always have it.
+    is_exact = facts.get("set") not in ("", "latest", None) or account not in facts["accounts"]
+    if not (account in owners and (is_exact or (into and index.of_login(account) not in by_account))):
+        if (entry := _listed(facts, account)) in facts["accounts"]:
+            return _directory(facts, entry), into or entry
+        account = by_account.get(index.of_id(account), account)
+    into = into or index.login_of(index.of_id(owners.get(account, "")))
+    if not into:
+        _refuse_other_tenant(facts, account)
+    return account, into
+
+
+def _directory(facts: Facts, entry: str) -> str:
+    """The directory with the backups of an entry's account."""
+    if entry not in facts.get("logins", {}):
+        return entry
+    index = AccountIndex(logins=facts["logins"])
+    found = directories(index, facts["called"]).get(index.of_login(entry))
+    if not found:
+        _refuse_other_tenant(facts, entry)
+    # The entry's own directory can have the set or the point in time, and a more recent one only later backups.
+    is_own = directory_ids(facts["called"]).get(entry) == facts["logins"][entry]
+    return entry if not found or (is_own and (facts.get("set") or facts.get("before"))) else found
+
+
+def _refuse_other_tenant(facts: Facts, entry: str) -> None:
+    """Raise InputError if the directory of that name has another account's backups. A new deployment has no old ID."""
+    owners, logins = directory_ids(facts["called"]), facts["logins"]
+    if entry in owners and entry in logins and {*owners.values()} & {*logins.values()}:
+        raise InputError(
+            f"Nothing was changed: the directory {entry} has the backups of account {owners[entry]}, but the login of "
+            f"{entry} belongs to account {logins[entry]}. To restore them into that other account, set both "
+            f"restore_account and restore_into to {entry}."
+        )
 
 
 def _listed(facts: Facts, account: str) -> str:
+    """The entry for an account name or ID that the user gave."""
+    logins, names = facts.get("logins", {}), facts.get("names", {})
+    matches = {one: entry for entry, one in reversed(list(logins.items())) if account in (one, names[one])}
+    if matches and account not in facts["accounts"]:
+        if len(matches) > 1 and account not in directory_ids(facts["called"]):
+            raise InputError(f"Several accounts are named {account}. Specify one of {listing(matches.values())}.")
+        return next(iter(matches.values())) if len(matches) == 1 else account
+    if logins and is_account_id(account):
+        return account
     return listed_name(list(facts["accounts"]), ran(facts.get("called")).get("sets") or (), account)
 
 
@@ -179,6 +258,7 @@ def conclude(facts: Facts) -> Draft:
     plan = decision.get("plan") or []
     report: Draft = {"verb": "restore", "plan": plan, "evidence": decision.get("evidence") or []}
     report["warnings"] = [*(restoring.warnings_of(runs) or decision.get("warnings") or []), *facts.get("reverted", ())]
+    report["warnings"] += _warn_of_new_ids(facts)
     report["results"] = restoring.results_of(runs)
     shown = runs or facts.get("previews") or []
     backups: list[SourceBackup] = []
@@ -187,6 +267,7 @@ def conclude(facts: Facts) -> Draft:
     report["streams"] = rows = restoring.rows_of(shown, backups)
     report["lost"] = restoring.lost_before_merges(shown)
     report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(rows)}
+    report["details"]["restored_ids"] = given_up.restored_ids(runs)
     report["changed"] = any(run["result"].get("changed") for run in runs) or (check and bool(plan))
     failures = restoring.failures_of(runs)
     if facts.get("failure") or failures:
@@ -217,6 +298,18 @@ def conclude(facts: Facts) -> Draft:
     if plan:
         report["sentence"] += restoring.describe_lacking(restoring.lacking(shown)) + restoring.describe_skipped(rows)
     return restoring.close(report, facts, shown)
+
+
+def _warn_of_new_ids(facts: Facts) -> list[str]:
+    """A warning if only their names connect the backups with the target accounts."""
+    owners, logins = directory_ids(ran(facts.get("called"))), facts.get("logins", {})
+    names = [
+        one["into"]
+        for one in facts.get("sources") or ()
+        if one["account"] in owners and logins.get(one["into"]) not in (None, owners[one["account"]])
+    ]
+    text = f"Matched {listing(names)} by name: the backups have other account IDs, as expected in a new deployment."
+    return [text] if names and not facts.get("into") else []
 
 
 def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:

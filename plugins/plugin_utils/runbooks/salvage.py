@@ -19,6 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 
 from .report import Draft, Json, ResultEntry, Step, result_entry
 from .shared import cluster, comparison, drafts, fence, loss, records, store_fetch, verdict
+from .shared.accounts import index_of
 from .shared.facts import BaseDecision, Output
 from .shared.loss import LossFacts
 from .shared.modules import (
@@ -98,16 +99,20 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         machines.run("fetch", server)
     elif dead:
         facts["unfetched"] = store_fetch.fetch(ask, own, server, str(own["store"]), member=member)
-    # A store has the ids of accounts. The cluster knows their names; what the user says comes first.
-    ids = (facts["cluster"].get("account_ids") or {}).items()
-    called = {**{ident: name for ident, name in ids if ident not in names}, **own["account_names"]}
+    facts["directories"] = {name: name for name in loss.covered_entries(ask, own, facts)}
+    # A store has the IDs of accounts. Each is saved under the name of its entry, unless the user chooses another.
+    index = index_of(facts)
+    entries = {ident: index.for_command(name) for ident, name in index.names.items()}
+    called = {**{ident: name for ident, name in entries.items() if ident not in names}, **own["account_names"]}
     facts["account_names"] = called
     disk = {"store_dir": own["store"], "path": place, "server_binary": own["server_binary"], "account_names": called}
     key = {"encryption_key": own["encryption_key"] or None, "cipher": own["cipher"]}
     if not facts.get("unfetched"):
         facts["disk"] = ask(SALVAGE, {**disk, **key, **store_login(own)}, check=True)
     if facts["removal"].get("needed") is False:
-        facts["previews"] = loss.each_account(ask, own, ACCOUNT_RECOVER, check=True, salvaged=place)
+        facts["previews"] = loss.each_account(
+            ask, own, ACCOUNT_RECOVER, facts["directories"], check=True, salvaged=place
+        )
         facts["earlier"] = records.has_repair(ask, own, "salvage", server, '.*"outcome": "(done|failed)"')
     return decide(facts)
 
@@ -153,13 +158,12 @@ def decide(facts: Facts) -> Decision:
         return decision
     danger = f"DO NOT RESTART {server} IN ITS CLUSTER. ONCE REMOVED, IT DELETES ITS DATA WITHIN 2 SECONDS OF STARTING."
     decision["warnings"].append(danger)
-    # The list of accounts may have an id where the cluster has the name.
-    ids = picture.get("account_ids") or {}
-    names = {(ids.get(account, account), name) for account, name in names}
+    index = index_of(facts)
+    names = {(index.of_login(account), name) for account, name in names}
     save: list[Step] = [
         {
             "step": "save",
-            "object": f"{ids.get(one['account'], one['account'])} > {one['stream']}",
+            "object": f"{index.of_login(one['account'])} > {one['stream']}",
             "reason": f"found on the disk of {server}",
             "effect": size(one["bytes"]) + (f", {count(one['consumers'], 'consumer')}" if one["consumers"] else ""),
         }
@@ -262,10 +266,9 @@ def _results(facts: Facts, server: str) -> list[ResultEntry]:
 def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[Recovery]) -> Draft:
     streams = loss.by_stream(recovered)
     good = loss.restored(recovered)
-    ids = ran(facts.get("cluster")).get("account_ids") or {}
+    index = index_of(facts)
     saved = {
-        (ids.get(one["account"], one["account"]), one["stream"]): one
-        for one in ran(facts.get("saved")).get("streams") or ()
+        (index.of_login(one["account"]), one["stream"]): one for one in ran(facts.get("saved")).get("streams") or ()
     }
     lost = [
         one for one in loss.losses(facts, decision.get("held") or []) if (one["account"], one["stream"]) not in good

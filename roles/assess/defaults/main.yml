@@ -5,6 +5,7 @@ assess_path: ""
 assess_repository: "{{ assess_path or jetstream_repository | default('/var/backups/nats') }}"
 assess_simulate_loss: []
 assess_given_up: []
+assess_ignore_accounts: "{{ jetstream_ignore_accounts | default([]) }}"
 assess_max_age: 93600.0
 assess_max_unverified: 691200.0
 assess_fail_on: none

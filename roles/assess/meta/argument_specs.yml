@@ -52,6 +52,13 @@ argument_specs:
         type: list
         elements: str
         default: []
+      assess_ignore_accounts:
+        description:
+          - Exact names or IDs of accounts that need no backups. They raise no findings about backups or a missing login.
+        type: list
+        elements: str
+        default: "{{ jetstream_ignore_accounts | default([]) }}"
+        version_added: 1.3.0
       assess_max_age:
         description:
           - Maximum age of a stream's backup, in seconds. The default of 26 hours suits nightly backups.

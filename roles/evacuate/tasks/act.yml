@@ -33,7 +33,7 @@
     stream: "{{ __evacuate_stream.stream }}"
     preferred: "{{ __evacuate_stream.successor | default(omit) }}"
   module_defaults:
-    group/natsops.jetstream.jetstream: "{{ common_accounts | natsops.jetstream.account(__evacuate_stream.account, evacuate_system, __evacuate_ids) }}"
+    group/natsops.jetstream.jetstream: "{{ common_accounts | natsops.jetstream.account(__evacuate_entry, evacuate_system) }}"
   register: __evacuate_stepped_streams
   until: __evacuate_stepped_streams.leader | default('') not in __common_plan.decision.servers
   retries: 40
@@ -43,4 +43,4 @@
     loop_var: __evacuate_stream
     label: "{{ __evacuate_stream.account }} > {{ __evacuate_stream.stream }}"
   vars:
-    __evacuate_ids: "{{ __common_plan.facts.cluster.account_ids | default({}) }}"
+    __evacuate_entry: "{{ __common_plan.facts.entries[__evacuate_stream.account] }}"

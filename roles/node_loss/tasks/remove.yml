@@ -7,7 +7,7 @@
 
 - name: Block publishers on streams that need a restore
   natsops.jetstream.jetstream_account_hold:
-    path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.paths.repository }}/{{ __common_plan.facts.directories[item] | natsops.jetstream.directory }}"
     streams: "{{ __common_plan.decision.streams[item] }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     placement: "{{ node_loss_placement or omit }}"

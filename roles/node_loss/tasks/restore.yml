@@ -1,7 +1,7 @@
 ---
 - name: Restore the streams that were recreated empty
   natsops.jetstream.jetstream_account_recover:
-    path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.paths.repository }}/{{ __common_plan.facts.directories[item] | natsops.jetstream.directory }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     placement: "{{ node_loss_placement or omit }}"
     store: "{{ node_loss_store or omit }}"
@@ -13,4 +13,4 @@
   failed_when:
     - __node_loss_recovered.error is defined
     - __node_loss_recovered.error != 'path_not_found'
-  loop: "{{ common_accounts | map(attribute='name') | list }}"
+  loop: "{{ __common_plan.facts.directories | list }}"

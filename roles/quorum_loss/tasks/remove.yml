@@ -20,7 +20,7 @@
 
 - name: Block publishers on streams that need a restore
   natsops.jetstream.jetstream_account_hold:
-    path: "{{ __common_plan.paths.repository }}/{{ item | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.paths.repository }}/{{ __common_plan.facts.directories[item] | natsops.jetstream.directory }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     placement: "{{ quorum_loss_placement or omit }}"
     store: "{{ quorum_loss_store or omit }}"
@@ -32,7 +32,7 @@
   failed_when:
     - __quorum_loss_held.error is defined
     - __quorum_loss_held.error != 'path_not_found'
-  loop: "{{ common_accounts | map(attribute='name') | list }}"
+  loop: "{{ __common_plan.facts.directories | list }}"
 
 - name: Remove the dead servers
   natsops.jetstream.jetstream_peer_remove:

@@ -39,7 +39,7 @@
   failed_when:
     - __salvage_held.error is defined
     - __salvage_held.error != 'path_not_found'
-  loop: "{{ __common_plan.facts.accounts }}"
+  loop: "{{ __common_plan.facts.directories | list }}"
   when: __common_plan.decision.action == 'remove'
 
 - name: Remove the server and wait for the streams to replicate
@@ -64,4 +64,4 @@
   failed_when:
     - __salvage_recovered.error is defined
     - __salvage_recovered.error != 'path_not_found'
-  loop: "{{ __common_plan.facts.accounts }}"
+  loop: "{{ __common_plan.facts.directories | list }}"

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import json
-import re
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -186,8 +185,9 @@ def test_the_first_look_at_an_account(make_cluster: Any) -> None:
     """Servers load an account when its first user connects."""
     cluster = make_cluster(auth="jwt")
     (app,) = kit.accounts(cluster, "APP")
-    wrong = kit.run("cluster_info", cluster, accounts=[{**app, "name": "OTHER"}])
-    assert re.search(r"'OTHER'.*\bAPP\b", wrong["msg"]) or cluster.setup.options.line < (2, 12)
+    labelled = kit.run("cluster_info", cluster, accounts=[{**app, "name": "OTHER"}])
+    assert labelled["logins"] == [{"name": "OTHER", "account_id": ident(cluster, "app"), "error": ""}]
+    assert labelled["account_ids"][ident(cluster, "app")] == "APP"
     first = kit.run("cluster_info", cluster, accounts=kit.accounts(cluster, "OTHER"))
     assert not first.get("failed"), first
 

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Operator mode with client certificates: the heavy runbooks, with an account given by its name and by its id."""
+"""Operator mode with client certificates: the heavy runbooks, with an account given by name, ID or label."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from integration.runbooks.test_account_names import TEAM, ident, ok, runbooks
 from servers import wait_for
 from servers.config import User
 
-CALLED = pytest.mark.parametrize("called", ["name", "id"])
+CALLED = pytest.mark.parametrize("called", ["name", "id", "label"])
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 
 
@@ -29,7 +29,7 @@ class Team:
         apps.append(kit.App(self.cluster, "team"))
         self.app = apps[-1]
         self.ident = ident(self.cluster, "team")
-        self.name = TEAM if called == "name" else self.ident
+        self.name = {"name": TEAM, "id": self.ident, "label": "tenant-7"}[called]
         self.home = home
 
     def stock(self, alone: str) -> None:

@@ -52,7 +52,7 @@ def test_accounts_are_named_once() -> None:
 
 
 def test_suboptions_are_documented_and_take_nothing_from_the_environment() -> None:
-    documented = yaml.safe_load(ModuleDocFragment.DOCUMENTATION)["options"]["accounts"]["suboptions"]
+    documented = yaml.safe_load(ModuleDocFragment.ACCOUNTS)["options"]["accounts"]["suboptions"]
     spec = cluster.ACCOUNTS.argument_spec["accounts"]["options"]
     assert documented.keys() == spec.keys()
     assert not [name for name, option in spec.items() if "fallback" in option or "default" in option]
@@ -142,7 +142,7 @@ def test_quorums_and_known_states() -> None:
 
 def test_what_is_given_up() -> None:
     def read(*labels: str) -> list[Accepted]:
-        return cluster_losses.given_up(context([], given_up=list(labels)), {"ID": "A"})
+        return cluster_losses.given_up(context([], given_up=list(labels)), cluster.AccountIndex({"ID": "A"}))
 
     moment = datetime.datetime(2026, 11, 22, 10, 15, tzinfo=datetime.timezone.utc).timestamp()
     assert read("ID > S", "A > B > S @ 7", "A > S @ 7 @ 2026-11-22T10:15:00Z") == [
@@ -173,6 +173,6 @@ def test_the_directories_of_older_sets_are_walked_once(tmp_path: Path, monkeypat
 
     (tmp_path / "APP").mkdir()
     monkeypatch.setattr(cluster, "sets_of", no_sets)
-    older = cluster.older_backups(cluster.histories(context([], backups=[str(tmp_path)])), {})
+    older = cluster.older_backups(cluster.histories(context([], backups=[str(tmp_path)])), cluster.AccountIndex())
     assert [older(("APP", name), lambda _state: True) for name in ("A", "B", "C")] == [None] * 3
     assert sorted(walked) == sorted(map(str, (tmp_path, tmp_path / "APP")))

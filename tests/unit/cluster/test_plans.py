@@ -212,7 +212,7 @@ def test_an_earlier_picture_tells_what_a_server_held() -> None:
 
 
 def saved(stream: str, taken: float = 950.0, replicas: int = 1, last_seq: int = 5, **consumers: int) -> KnownBackup:
-    return KnownBackup("A1", stream, f"/b/{stream}", taken, replicas, last_seq, consumers)
+    return KnownBackup("APP", stream, f"/b/{stream}", taken, replicas, last_seq, consumers)
 
 
 def test_a_backup_tells_what_there_was_as_of_its_time() -> None:

@@ -87,7 +87,7 @@ def test_assess_says_what_its_commands_need_before() -> None:
     fails = Mentions("fails", "APP > ONE")
     assert before(accounts=["APP", "OTHER"]) == [fails]
     assert before(accounts=["APP"]) == [Mentions("OTHER", "jetstream_accounts"), fails]
-    assert before(accounts=["OTHER"], in_store=True) == [fails]
+    assert before(accounts=["OTHER"], in_store=True) == [Mentions("APP", "jetstream_credentials_dir"), fails]
 
 
 def test_more_than_one_server_may_be_needed_and_some_only_lack_jetstream() -> None:

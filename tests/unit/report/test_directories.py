@@ -21,7 +21,13 @@ def real_write(options):
 
 
 HOST = Host(runbook_write=real_write)
-DECISION = {"action": "rescue", "save": [{"account": "APP"}], "server": "n2", "account": "APP"}
+DECISION = {
+    "directories": {"APP": "APP"},
+    "action": "rescue",
+    "save": [{"account": "APP"}],
+    "server": "n2",
+    "account": "APP",
+}
 
 
 def check_writable(own):

@@ -92,9 +92,9 @@ def test_the_latest_accepted_loss_of_each_stream_lasts() -> None:
     labels = ["APP > S @ 5 @ 1970-01-01T00:00:30Z", "APP > S @ 6 @ 1970-01-01T00:00:20Z", "AID > T", "APP > GONE"]
     lasting = given_up.to_keep(labels, CLUSTER)
     assert lasting == [
-        "APP > GONE @ 0 @ 1970-01-01T00:01:39Z",
-        "APP > S @ 5 @ 1970-01-01T00:00:30Z",
-        "APP > T @ 7 @ 1970-01-01T00:01:39Z",
+        "AID > GONE @ 0 @ 1970-01-01T00:01:39Z",
+        "AID > S @ 5 @ 1970-01-01T00:00:30Z",
+        "AID > T @ 7 @ 1970-01-01T00:01:39Z",
     ]
     content = base64.b64encode(json.dumps({"given_up": lasting}).encode()).decode()
     assert given_up.to_keep(given_up.restored_by([{"content": content}]), {**CLUSTER, "taken": 999}) == lasting

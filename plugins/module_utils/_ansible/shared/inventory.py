@@ -10,16 +10,18 @@ import asyncio
 import contextlib
 import dataclasses
 import functools
+import itertools
+import math
 import os
-import re
 import typing as t
 
 from ..._base.connection_options import INHERITED
 from ..._base.files import PICTURE, read_text, unreadable
 from ..._base.lookup import is_dir, subdirectories
 from ..._base.notes import Note
-from ..._base.paths import account_of, is_address
+from ..._base.paths import account_of, is_account_id, is_address
 from ..._base.times import parse_ns
+from ..._cluster.accounts import AccountIndex, fingerprints
 from ..._cluster.errors import LastPictureError
 from ..._cluster.findings.losses import Accepted, Earlier, Older
 from ..._cluster.findings.strays import meta_log_lead
@@ -32,11 +34,12 @@ from ..._cluster.picture.inventory import (
     lists_its_streams,
     take_inventory,
 )
-from ..._cluster.picture.model import Picture
+from ..._cluster.picture.model import Picture, of_live
 from ..._cluster.watch import Watch
 from ..._nats import connect as nats_connect
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, OptionsError
+from ..._nats.logins import user_claims
 from ..._nats.model import StreamState
 from ..._nats.options import Options, make_options
 from ..._repository.checks.compare import state_of
@@ -54,8 +57,7 @@ from ..module import Context
 LAST_PICTURE = ArgumentSpec({"last_picture": {"type": "path"}, **OPENS})
 #: After these seconds, the servers list a new stream.
 _PAUSE = 2.0
-#: The id of an account in operator mode.
-_ID = re.compile(r"A[A-Z2-7]{55}")
+_CONCURRENT_LOGINS = 16
 #: Asks one account: its API, and its name.
 _Ask = t.Callable[[JetStream, str], t.Awaitable[AccountNames]]
 BACKUPS = ArgumentSpec({"backups": {"type": "list", "elements": "path", "default": []}})
@@ -78,16 +80,19 @@ def account_options(context: Context) -> dict[str, Options]:
             for key in INHERITED:
                 # This includes options from the CLI context of the module.
                 given.setdefault(key, getattr(context.connection, key))
-        found[name] = make_options(given)
+        found[name] = make_options(given, defer_login=True)
     return found
 
 
 @contextlib.asynccontextmanager
-async def account_api(name: str, options: Options, accounts: t.Mapping[str, str]) -> t.AsyncIterator[JetStream]:
-    """The JetStream API of one account. Raises OptionsError if the credentials belong to another account.
+async def account_api(name: str, options: Options) -> t.AsyncIterator[JetStream]:
+    """The JetStream API of an entry in `accounts`. Raises OptionsError if the credentials belong to another account."""
+    async with _login(name, options) as (api, _account_id):
+        yield api
 
-    `accounts` maps the ids of the accounts in the cluster to their names.
-    """
+
+@contextlib.asynccontextmanager
+async def _login(name: str, options: Options) -> t.AsyncIterator[tuple[JetStream, str]]:
     try:
         connection = await nats_connect.connect(options)
     except NatsError as exc:
@@ -97,22 +102,80 @@ async def account_api(name: str, options: Options, accounts: t.Mapping[str, str]
         api = JetStream(connection)
         user = await api.user_info()
         actual = str(user.get("account") or "")
-        # Servers load an account of the operator mode when its first user connects. Until then, only the answer to that
-        # user has its name, and before 2.12 not even that.
-        own = str(user.get("account_name") or accounts.get(actual) or "")
-        if actual and name not in (actual, own) and (own or not _ID.fullmatch(actual)):
+        # In operator mode, the name of an entry is only a label.
+        if actual not in ("", name) and not is_account_id(actual):
             raise OptionsError(
-                f"accounts: the credentials for {name!r} belong to account {_both(actual, own)}. Correct the name or "
-                "the credentials."
+                f"accounts: the credentials for {name!r} belong to account {actual!r}. Correct the name or the "
+                "credentials."
             )
-        yield api
+        yield api, actual
     finally:
         await connection.close()
 
 
-def _both(account: str, name: str) -> str:
-    """An account for a sentence: its name, and its id if that is different."""
-    return repr(account) if name in ("", account) else f"{name!r} (id {account})"
+async def identify(context: Context, names: t.Mapping[str, str]) -> AccountIndex:
+    """The accounts in `names`, with their logins. In operator mode, each entry in `accounts` logs in once for that."""
+    entries, slots = account_options(context), asyncio.Semaphore(_CONCURRENT_LOGINS)
+
+    async def log_in(name: str, options: Options) -> None:
+        try:
+            async with slots, _login(name, options) as (_api, account_id):
+                context.logins[name] = (account_id or _claimed_account(options), "")
+        except OptionsError:
+            raise
+        except NatsError as exc:
+            context.logins[name] = (_claimed_account(options), exc.message)
+
+    if AccountIndex(names).operator_mode or any(one.credentials or one.user_jwt for one in entries.values()):
+        await asyncio.gather(*(log_in(name, one) for name, one in entries.items() if name not in context.logins))
+    found = {name: context.logins.get(name, ("", "")) for name in entries}
+    return AccountIndex(names, {name: found[name][0] for name in sorted(found, key=lambda one: bool(found[one][1]))})
+
+
+def _claimed_account(options: Options) -> str:
+    """The account ID in the user JWT; empty if that is unreadable, or does not decide."""
+    try:
+        claims = user_claims(options)
+    except NatsError:
+        return ""
+    return claims.account if claims and is_account_id(claims.account) else ""
+
+
+class Evidence(t.NamedTuple):
+    """The saved cluster state and the newest backups, with the display names of `accounts`."""
+
+    accounts: AccountIndex
+    last: LastPicture | None
+    backups: list[KnownBackup]
+    warnings: list[Note]
+
+
+def match_accounts(
+    accounts: AccountIndex,
+    live: t.Iterable[State],
+    last: LastPicture | None,
+    known: Known,
+    accepted: t.Iterable[Accepted] = (),
+) -> Evidence:
+    """Match stored data with the accounts of the cluster. `accepted` includes the streams that runbooks restored."""
+    backups, warnings = known
+    accounts = accounts.with_former((one.account, one.directory) for one in sorted(backups, key=lambda one: one.taken))
+    saved = AccountIndex(last.account_ids if last else {})
+    stored = [one.earlier().state for one in backups]
+    stored += [dataclasses.replace(one, account=saved.id_of(one.account)) for one in (last.states if last else ())]
+    # A state that was saved in a new deployment has the names of the old backups for other IDs.
+    accounts = accounts.with_former(one for one in saved.names.items() if one[1] not in accounts.former)
+    # The times of a busy stream move on, but the record of its restore remains.
+    backed_up = {one.account for one in backups}
+    foreign = (one for one in accepted if one.account not in backed_up and one.last_seq is not None)
+    restored = (
+        (accounts.of_id(one.account), (one.stream, one.last_seq)) for one in foreign if is_account_id(one.account)
+    )
+    accounts = accounts.with_successors(
+        itertools.chain(fingerprints(stored), ((one.account, (one.stream, one.last_seq)) for one in backups)),
+        itertools.chain(fingerprints(live), restored),
+    ).with_former(saved.names.items())
+    return Evidence(accounts, last and last.renamed(accounts), [one.renamed(accounts) for one in backups], warnings)
 
 
 def read_last_picture(context: Context) -> LastPicture | None:
@@ -141,14 +204,15 @@ async def _names_of_accounts(
     silent: dict[str, str] = {}
     meta = picture.meta
     lost = meta is not None and not (meta.has_quorum and meta.leader)
+    accounts = await identify(context, picture.accounts)
     for given, options in account_options(context).items():
-        name = picture.accounts.get(given, given)
+        name = accounts.of_login(given)
         if lost:
             # Only the meta leader answers such a request. Without one, it fails after 10 s.
             silent[name] = "Only the meta leader can list streams, and the meta group has no leader."
             continue
         try:
-            async with account_api(given, options, picture.accounts) as api:
+            async with account_api(given, options) as api:
                 names.append(await ask(api, name))
         except OptionsError:
             raise
@@ -226,20 +290,23 @@ def _unlisted(silent: t.Mapping[str, str]) -> list[Note]:
     ]
 
 
-async def inventory_of(context: Context, picture: Picture, peer: str, known: Known | None = None) -> Inventory:
-    """What would be lost with the server `peer`, from all sources in the options.
-
-    `known`: the result of `read_backups`, if there is one already.
-    """
-    last = await asyncio.to_thread(read_last_picture, context)
-    backups, warnings = known or read_backups(context)
+async def inventory_of(context: Context, picture: Picture, peer: str, evidence: Evidence | None = None) -> Inventory:
+    """What would be lost with the server `peer`, from `evidence` or else from all sources in the options."""
+    accounts, last, backups, warnings = evidence or match_accounts(
+        await identify(context, picture.accounts),
+        map(of_live, picture.streams),
+        await asyncio.to_thread(read_last_picture, context),
+        read_backups(context),
+    )
     names: list[AccountNames] = []
     silent: dict[str, str] = {}
     if not lists_its_streams(picture, peer):
         names, silent = await _names_of_accounts(
             context, picture, lambda api, name: list_names(api, picture, name, peer)
         )
-    inventory = take_inventory(picture, peer, names, last, backups, unlisted=silent)
+    # The servers list every account that has streams. A damaged or obsolete credentials file adds none.
+    unlisted = () if accounts.operator_mode else silent
+    inventory = take_inventory(picture, peer, names, last, backups, unlisted=unlisted)
     return dataclasses.replace(inventory, notes=(*inventory.notes, *_unlisted(silent), *warnings), silent=silent)
 
 
@@ -300,9 +367,9 @@ def _known(path: str, account: str, merges: Merges | None = None) -> tuple[Known
     return KnownBackup(account, stream, path, taken, replicas, last_seq, state=was), ""
 
 
-def of_manifest(manifest: Manifest, path: str, account: str, merges: Merges | None = None) -> KnownBackup:
-    """What a manifest shows. `account` counts if it names none. `merges`: given for the backup of lost messages."""
-    account, stream = manifest.account or account, manifest.stream
+def of_manifest(manifest: Manifest, path: str, directory: str, merges: Merges | None = None) -> KnownBackup:
+    """What a manifest shows. `directory`: its account's. `merges`: given for the backup of lost messages."""
+    account, stream = manifest.account or directory, manifest.stream
     state = state_of(manifest, account)
     consumers = {one.name: int(one.delivered.get("stream_seq") or 0) for one in manifest.consumers}
     later = {one.backup for one in merges or () if one.at > parse_ns(manifest.started_at)}
@@ -318,6 +385,7 @@ def of_manifest(manifest: Manifest, path: str, account: str, merges: Merges | No
         state,
         protected=merges is not None and not any(one.completes(manifest) for one in merges),
         bypassed=bool(later) and merge_log.backup_id(manifest) not in later,
+        directory=directory,
     )
 
 
@@ -350,11 +418,22 @@ def histories(context: Context) -> list[History]:
     return [one for path in paths for one in _accounts(path, _DEPTH)]
 
 
-def vanished(found: t.Iterable[History], accounts: t.Mapping[str, str]) -> tuple[list[KnownBackup], list[Accepted]]:
-    """The last backups of the streams that the newest sets list as vanished, and the accepted losses.
+def superseded_at(found: t.Iterable[History]) -> t.Callable[[KnownBackup], float]:
+    """Returns a lookup of when a backup's directory got its last set, if the account has moved to another directory.
 
-    `accounts` maps ids to names.
+    That happens after a rename. For all other backups, the time is infinite.
     """
+    by_account: dict[str, dict[History, int]] = {}
+    for one in found:
+        if one.sets and (about := one.sets[-1].about) and is_account_id(about.account):
+            by_account.setdefault(about.account, {})[one] = parse_ns(about.checked or about.finished_at)
+    older = (one for own in by_account.values() for one in sorted(own, key=own.__getitem__)[:-1])
+    ends = {os.path.dirname(one.sets[-1].path): one.sets[-1].finished_ns / 1e9 for one in older}
+    return lambda backup: ends.get(os.path.dirname(os.path.dirname(backup.path)), math.inf)
+
+
+def vanished(found: t.Iterable[History], accounts: AccountIndex) -> tuple[list[KnownBackup], list[Accepted]]:
+    """The last backups of the streams that the newest sets list as vanished, and the accepted losses."""
     known: list[KnownBackup] = []
     given_up: list[Accepted] = []
     for history in found:
@@ -362,28 +441,30 @@ def vanished(found: t.Iterable[History], accounts: t.Mapping[str, str]) -> tuple
             continue
         for stream, gone in about.vanished.items():
             if gone.given_up:
-                account = accounts.get(about.account, about.account_name or about.account)
+                account = accounts.of_stored(about.account or history.name)
                 given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
             else:
                 known += filter(None, (history.lost(name, stream) for name in gone.sets))
-    return known, given_up
+    return [one.renamed(accounts) for one in known], given_up
 
 
-def older_backups(found: t.Sequence[History], accounts: t.Mapping[str, str]) -> Older:
+def older_backups(found: t.Sequence[History], accounts: AccountIndex) -> Older:
     """Returns a search for the newest backup of a stream that passes a test, in all sets since a time.
 
-    A backup may be newer than the loss of its stream. Then only an older set has the messages. `accounts` maps ids to
-    names.
+    A backup may be newer than the loss of its stream. Then only an older set has the messages.
     """
-    owners = {history: {one.about.account for one in history.sets if one.about} for history in found}
+    owners = {
+        history: {accounts.of_stored(one.about.account) for one in history.sets if one.about}
+        for history in sorted(found, key=lambda one: -one.sets[-1].finished_ns if one.sets else 0)
+    }
 
     def older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None:
         account, stream = key
         for history, own in owners.items():
-            if "" not in own and account not in {history.name, *own, *map(accounts.get, own)}:
+            if "" not in own and account not in own:
                 continue
             for known in history.backups(stream, since):
-                if account not in (known.account, accounts.get(known.account), history.name):
+                if account != accounts.of_stored(known.account):
                     break
                 earlier = dataclasses.replace(known, account=account).earlier()
                 if test(earlier.state):

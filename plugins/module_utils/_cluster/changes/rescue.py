@@ -47,7 +47,7 @@ def known_states(
 
     Streams that no survivor ever had are left out, if the source shows it.
     """
-    known = states(newest(backups, picture.accounts))
+    known = states(newest(backups))
     for (account, name, consumer), (peers, last_seq) in (last.copies if last else {}).items():
         streams = known.setdefault(account, {})
         if consumer:

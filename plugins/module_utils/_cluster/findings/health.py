@@ -506,16 +506,22 @@ def on_silent_servers(picture: Picture, held: Held) -> t.Iterator[Finding]:
         yield Finding("dead_server_holdings_unknown", WARNING, tuple(unknown), detail, remedy)
 
 
-def unasked_accounts(picture: Picture, held: Held, silent: t.Mapping[str, str]) -> t.Iterator[Finding]:
-    """Accounts whose login or request failed. Without a meta leader none can answer, and that has its own finding."""
+def unasked_accounts(
+    picture: Picture, held: Held, silent: t.Mapping[str, str], refused: t.Mapping[str, str]
+) -> t.Iterator[Finding]:
+    """Accounts whose login was `refused`, or whose request failed.
+
+    Without a meta leader all requests fail, and that has its own finding.
+    """
+    reasons = dict(refused)
     if picture.meta and picture.meta.has_quorum and picture.meta.leader:
-        reasons = {**{name: why for one in held.values() for name, why in one.silent.items()}, **silent}
-        remedy = (
-            "Correct the account's credentials and permissions. Until then, streams without a live replica "
-            "cannot be detected."
-        )
-        for name, why in sorted(reasons.items()):
-            yield Finding("account_not_checked", CRITICAL, (name,), why, remedy)
+        reasons.update({**{name: why for one in held.values() for name, why in one.silent.items()}, **silent})
+    remedy = (
+        "Correct the account's credentials and permissions. Until then, streams without a live replica cannot be "
+        "detected."
+    )
+    for name, why in sorted(reasons.items()):
+        yield Finding("account_not_checked", CRITICAL, (name,), why, remedy)
 
 
 def without_server(streams: t.Collection[Key], losses: t.Iterable[Finding]) -> t.Iterator[Finding]:

@@ -13,7 +13,7 @@ import dataclasses
 import functools
 import typing as t
 
-from ..._base.paths import is_transient
+from ..._base.paths import account_of, is_account_id, is_transient
 from ..._base.text import count, sequences
 from ..._snapshot.states import (
     BEHIND,
@@ -28,6 +28,7 @@ from ..._snapshot.states import (
     remaining,
 )
 from .. import commands
+from ..accounts import AccountIndex
 from ..picture.holdings import moment
 from .finding import CRITICAL, INFO, WARNING, Finding
 
@@ -101,6 +102,7 @@ def find_losses(
     unlisted: str = "",
     accepted: t.Iterable[Accepted] = (),
     at_ns: int = 0,
+    accounts: AccountIndex | None = None,
 ) -> list[Finding]:
     """The losses of all streams that `backups` (the newest of each) and the `last` picture know.
 
@@ -109,6 +111,7 @@ def find_losses(
     streams. `last_merge`: the time of a stream's last merge, which can have moved its consumers back.
     `at_ns`: the server time.
     """
+    accounts = accounts or AccountIndex()
     present = {one.key: one for one in live}
     sources: dict[Key, list[Earlier]] = {}
     for one in (*backups, *last):
@@ -116,7 +119,7 @@ def find_losses(
     confirmed = list(accepted)
     compared = any(one.path for earlier in sources.values() for one in earlier)
     unfinished = {(one.account, one.traits.restoring) for one in present.values() if one.traits.restoring}
-    found = [_unfinished(key) for key in sorted(unfinished)]
+    found = [_unfinished(key, accounts) for key in sorted(unfinished)]
     for key, earlier in sorted(sources.items()):
         now = present.get(key)
         if is_transient(key[1]) or (now is None and key in known_elsewhere):
@@ -133,7 +136,7 @@ def find_losses(
             merges = len(groups) > 1 or key in unfinished or any(one.earlier.bypassed for one in losses)
             for group in groups:
                 backup = _best_backup(now, group, earlier, older, at_ns)
-                found.append(_finding(now, group, backup, unlisted, compared=compared, merges=merges))
+                found.append(_finding(now, group, backup, unlisted, accounts, compared=compared, merges=merges))
         elif reset:
             found.append(_reset(max(reset, key=lambda one: one.taken)))
         elif now is not None:
@@ -160,9 +163,10 @@ def _reset(earlier: Earlier) -> Finding:
     return Finding("stream_reset", INFO, (earlier.state.label,), detail, "There is nothing to restore.")
 
 
-def _unfinished(key: Key) -> Finding:
+def _unfinished(key: Key, accounts: AccountIndex) -> Finding:
     detail = "A restore or merge of the stream is running or was interrupted. Publishing may fail until it finishes."
-    remedy = f"If that run has exited, repeat it on the same host. To only unblock publishers: {commands.finish(*key)}."
+    finish = commands.finish(accounts.for_command(key[0]), key[1])
+    remedy = f"If that run has exited, repeat it on the same host. To only unblock publishers: {finish}."
     return Finding("restore_unfinished", CRITICAL, (State(*key).label,), detail, remedy)
 
 
@@ -288,7 +292,14 @@ def _loss(now: State | None, earlier: Earlier, at_ns: int) -> _Loss | None:
 
 
 def _finding(
-    now: State | None, losses: list[_Loss], backup: Earlier | None, unlisted: str, *, compared: bool, merges: bool
+    now: State | None,
+    losses: list[_Loss],
+    backup: Earlier | None,
+    unlisted: str,
+    accounts: AccountIndex,
+    *,
+    compared: bool,
+    merges: bool,
 ) -> Finding:
     """One finding for a stream: its most serious loss, where its messages are, and the command that restores them."""
     worst = min(losses, key=lambda one: (_GRAVITY.index(one.word), -one.affected))
@@ -300,6 +311,8 @@ def _finding(
     end = max(one.earlier.state.last_seq for one in losses)
     # For a missing stream, the backup runbook also releases the protected set.
     releases = now is None and any(commands.in_set(one.earlier.path) for one in losses)
+    # That runbook needs a login, and knows the account by the name of its entry.
+    releases = releases and (accounts.login_of(before.account) == before.account or not accounts.operator_mode)
     give_up = f"If this was intentional, accept the loss: {commands.accept_loss(before.label, release=releases)}."
     if backup is None:
         detail += (
@@ -311,6 +324,13 @@ def _finding(
     detail += f" Backup {backup.path} covers the stream up to sequence {backup.state.last_seq}."
     if worst.affected and end > backup.state.last_seq:
         detail += f" No backup covers the later {sequences([(backup.state.last_seq + 1, end)])}."
+    if other := _name_taken(backup, accounts):
+        remedy = (
+            f"The backup belongs to account {accounts.id_of(before.account)}, but {other} now names another account. "
+            "Add a login for the original account, and check again. If the new account replaces it, as in a new "
+            f"deployment, restore with restore_account and restore_into set to {other}. {give_up}"
+        )
+        return Finding(worst.word, CRITICAL, (before.label,), detail, remedy)
     how, there = "merge" if merges else on_conflict_for(now, backup.state) if now else "", ""
     if now and now.messages:
         there = (
@@ -319,9 +339,18 @@ def _finding(
         )
     if now and now.traits.queue and how == "merge":
         there += " Messages acknowledged after the backup are redelivered."
-    (restore,) = commands.restore_from({backup.path: how}, before.account)
+    (restore,) = commands.restore_from({backup.path: how}, accounts.for_command(before.account))
     remedy = f"Restore the stream: {restore}.{there} {give_up}"
     return Finding(worst.word, CRITICAL, (before.label,), detail, remedy, backup.path, how)
+
+
+def _name_taken(backup: Earlier, accounts: AccountIndex) -> str:
+    """The name of a backup's account directory, if a restore from there could go into another tenant."""
+    owner = backup.state.account
+    if accounts.login_of(owner) or not (commands.in_set(backup.path) and is_account_id(accounts.id_of(owner))):
+        return ""
+    name = account_of(backup.path.split("/")[-3])
+    return name if accounts.of_login(name) != owner else ""
 
 
 def _consumers(now: State, earlier: t.Iterable[Earlier], last_merge: t.Callable[[State], int]) -> t.Iterator[Finding]:

@@ -48,7 +48,8 @@ def make_picture(sample: Sample, domain: str = "", *, asked: bool = False) -> Pi
     views: dict[tuple[str, str], dict[str, StreamView]] = {}
     for server, server_pages in pages.items():
         for page in server_pages:
-            accounts.update(page.accounts)
+            # A server that has missed a rename reports the old name. The order of responses must not decide.
+            accounts.update({one: min(name, accounts.get(one, name)) for one, name in page.accounts.items()})
             if peers[server] in usable:
                 for view in page.stream_views:
                     views.setdefault((view.account, view.name), {})[peers[server]] = view

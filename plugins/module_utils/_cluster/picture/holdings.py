@@ -17,6 +17,7 @@ from ..._nats.definition import ConsumerDefinition, Definition
 from ..._nats.stream_shapes import wrong_in_config, wrong_in_consumer
 from ..._nats.unfinished import application_consumer, fence_of
 from ..._snapshot.states import State, time_ns
+from ..accounts import AccountIndex
 from ..errors import LastPictureError
 from .model import Picture, key_of, of_entry, server_time_of
 
@@ -136,6 +137,19 @@ class LastPicture:
     definitions: t.Mapping[tuple[str, str], Definition] = dataclasses.field(default_factory=dict)
     clock_offset: float = 0.0
 
+    def renamed(self, accounts: AccountIndex) -> LastPicture:
+        """The same with the current display names."""
+        name = current_names(self.account_ids, accounts)
+        return dataclasses.replace(
+            self,
+            accounts=frozenset(map(name, self.accounts)),
+            copies={(name(key[0]), key[1], key[2]): one for key, one in self.copies.items()},
+            ephemeral=frozenset((name(key[0]), key[1], key[2]) for key in self.ephemeral),
+            states=tuple(dataclasses.replace(one, account=name(one.account)) for one in self.states),
+            account_ids={key: name(one) for key, one in self.account_ids.items()},
+            definitions={(name(key[0]), key[1]): one for key, one in self.definitions.items()},
+        )
+
     @classmethod
     def parse(cls, text: str, path: str) -> LastPicture:
         """From the JSON text of the file. Raises LastPictureError."""
@@ -170,10 +184,17 @@ class LastPicture:
             accounts = frozenset(raw.get("accounts") or ())
             states = tuple(of_entry(one) for one in raw["streams"])
             alone, ids = bool(raw.get("without_backups")), dict(raw.get("account_ids") or {})
+            shapes.listed(shapes.text)(list(ids.values()), "account_ids")
             offset = taken - raw["taken"]
             return cls(taken, listed, accounts, copies, frozenset(ephemeral), states, alone, ids, defined, offset)
         except (ValueError, KeyError, TypeError, OverflowError) as exc:
             raise LastPictureError(f"{problem} ({type(exc).__name__}: {exc}).") from None
+
+
+def current_names(account_ids: t.Mapping[str, str], accounts: AccountIndex) -> t.Callable[[str], str]:
+    """Returns a lookup of the display name for each name in a saved cluster state with these `account_ids`."""
+    saved = AccountIndex(account_ids)
+    return lambda name: accounts.of_stored(saved.id_of(name))
 
 
 def definitions_in(state: t.Mapping[str, t.Any]) -> dict[tuple[str, str], Definition]:

@@ -18,6 +18,7 @@ from ..._nats.errors import NatsError
 from ..._nats.offline import ephemeral_among, is_generated
 from ..._nats.pages import Lister, read_names
 from ..._snapshot.states import Key, State
+from ..accounts import AccountIndex
 from ..findings.losses import Earlier
 from .holdings import AccountNames, Held, LastPicture, live_keys
 from .model import Picture, key_of
@@ -109,7 +110,7 @@ def take_inventory(
     `unlisted`: accounts that could not answer. A backup does not cover an account, because it does not have newer
     streams, or streams that were left out.
     """
-    have = newest(backups, picture.accounts)
+    have = newest(backups)
     held = {one.key: one for one in of_servers(picture, peer)}
     covered: set[str] = set()
     notes: list[Note] = []
@@ -221,6 +222,12 @@ class KnownBackup:
     state: State | None = None
     protected: bool = False
     bypassed: bool = False
+    #: The name of its account's directory in a repository.
+    directory: str = ""
+
+    def renamed(self, accounts: AccountIndex) -> KnownBackup:
+        """The same with the display name of its account."""
+        return dataclasses.replace(self, account=accounts.of_stored(self.account))
 
     def earlier(self) -> Earlier:
         """The same as a source for `find_losses`."""
@@ -234,14 +241,13 @@ class KnownBackup:
         )
 
 
-def newest(backups: t.Iterable[KnownBackup], accounts: t.Mapping[str, str]) -> list[KnownBackup]:
-    """The newest backup of each stream, under the account's name; `accounts` maps ids to names."""
+def newest(backups: t.Iterable[KnownBackup]) -> list[KnownBackup]:
+    """The newest backup of each stream."""
     found: dict[tuple[str, str], KnownBackup] = {}
     for one in backups:
-        named = dataclasses.replace(one, account=accounts.get(one.account, one.account))
-        key = (named.account, named.stream)
-        if key not in found or found[key].taken < named.taken:
-            found[key] = named
+        key = (one.account, one.stream)
+        if key not in found or found[key].taken < one.taken:
+            found[key] = one
     return [found[key] for key in sorted(found)]
 
 

@@ -79,6 +79,7 @@ class Overview:
         about = first.about if first else None
         account = (about.account_name or about.account) if about else ""
         described = describe_account(directory, account, listed, rows, first.name if first else PLAIN)
+        described["account_id"] = about.account if about else ""
         return {**described, "columns": columns, "vanished": vanished_json(about.vanished if about else {})}
 
     def plain(self, directory: str) -> Json:

@@ -8,12 +8,11 @@ from __future__ import annotations
 
 import contextlib
 import os
-import re
 import typing as t
 
 from ..._base.files import UnreadableError
 from ..._base.lookup import exists, is_dir, is_link, is_regular, names_in, subdirectories
-from ..._base.paths import account_of
+from ..._base.paths import account_of, is_account_id
 from ..errors import PathError
 from .directory import looks_like_backup, normal_path
 from .sets import LATEST, is_set_name, listed_sets, newest
@@ -29,7 +28,6 @@ OTHER = ""
 _DEPTH = 3
 _MOST = 200
 _NAMED = 4
-_ACCOUNT_ID = re.compile(r"A[A-Z2-7]{55}")
 
 
 def kind(path: str, depth: int = _DEPTH) -> str:
@@ -170,7 +168,7 @@ def account_path(path: str) -> str:
         try:
             first = newest(listed_sets(directory))
         except UnreadableError:
-            if any(map(_ACCOUNT_ID.fullmatch, names)):
+            if any(map(is_account_id, names)):
                 raise
             continue  # Of two names for one account, one is its id.
         if first and first.about and all(map(first.about.of, names)):

@@ -308,6 +308,7 @@ class StoreReader(RepositoryReader):
         account = (about.account_name or about.account) if about else ""
         return {
             **describe_account(repository.address, account, sets, rows, newest.name),
+            "account_id": about.account if about else "",
             "encrypted": about is None,
             "stream_names": list(newest.names),
             "vanished": vanished_json(about.vanished if about else {}),

@@ -17,6 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_li
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.replicas import peer_id
 
 from ..report import sentence_of
+from .accounts import index_of
 from .facts import ClusterFacts
 from .modules import has_failed, ran, refusal_words
 from .results import Change, Finding, Group, Peer, Picture, Server
@@ -91,9 +92,9 @@ def unlisted_accounts(cluster: Picture) -> list[str]:
 
 
 def without_credentials(facts: ClusterFacts, accounts: t.Iterable[str]) -> list[str]:
-    """Those of the accounts that the run lists neither by name nor by ID."""
-    ids = ran(facts.get("cluster")).get("account_ids") or {}
-    return sorted({*accounts} - {ids.get(one, one) for one in facts.get("accounts") or ()})
+    """Those of the accounts for which the run has no login."""
+    index = index_of(facts)
+    return sorted({one for one in accounts if not index.login_of(one)})
 
 
 def left_out(cluster: Picture) -> str:

@@ -19,8 +19,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from ..report import Draft, Json, result_entry, sentence_of
-from . import cluster, files, given_up, loss, pods, records, restoring, strays, verdict
+from ..report import Draft, Json, Step, result_entry, sentence_of
+from . import accounts, cluster, files, given_up, loss, pods, records, restoring, strays, verdict
 from .facts import ClusterFacts, Comparison
 from .modules import CLUSTER_INFO, STAT, Ask, StoredRecords, ran
 from .repository import source_options, store_options, stored_backups
@@ -114,8 +114,8 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
     # A directory may have no backups. A place that cannot be read makes the comparison fail.
     stored = {} if store_options(own) else stored_backups(ask, own)
     backups = backups_in(own) if store_options(own) or stored.get("backups") else {}
-    restored = given_up.restored_now(facts.get("recovered"))
-    restored += restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
+    restored, runs = given_up.restored_now(facts.get("recovered")), facts.get("runs") or ()
+    restored += given_up.with_ids(restoring.restored(restoring.rows_of(runs, [])), given_up.restored_ids(runs))
     known, unchecked = known_before(ask, own, picture, restored)
     if why := loss.unreadable(stored):
         unchecked.append(verdict.not_checked("the backups", why))
@@ -124,10 +124,9 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
     # Only accounts list streams that no server has.
     options["accounts"] = own["accounts"]
 
-    # Waiting does not bring back a stream that the plan has yet to restore.
-    planned = set() if facts.get("acted") else {one["object"] for one in facts["decision"]["plan"]}
-
     def whole(found: Picture) -> bool:
+        # Waiting does not bring back a stream that the plan has yet to restore.
+        planned = set() if facts.get("acted") else _objects(facts, facts["decision"]["plan"], found)
         wrong = (one for one in found.get("findings") or () if one["id"] in (*LOSSES, *strays.STRAYS))
         electing = any(one.get("has_quorum", True) for one in cluster.unavailable(found).values())
         return all(one["objects"][0] in planned for one in wrong) and (bool(planned) or not electing)
@@ -145,6 +144,18 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
         result = poll(lambda: ask(CLUSTER_INFO, options), whole, tries)
     facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or backups), "warnings": warnings}
     facts["compared"].update({"unchecked": unchecked, "saved_in": strays.place(own)})
+
+
+def _objects(facts: ClusterFacts, plan: t.Iterable[Step], seen: Picture) -> set[str]:
+    """The objects of a plan, as the findings in `seen` name them. A restore calls an account by its entry."""
+    objects = {one["object"] for one in plan}
+    if "infos" not in facts:
+        return objects
+    restore, index = t.cast("restoring.RestoreFacts", facts), accounts.of_cluster(seen)
+    ids = accounts.source_ids(restore["sources"], restore["infos"]["results"])
+    sources = {one["into"]: index.of_id(ids[one["account"]]) for one in restore["sources"]}
+    targets = {entry: index.of_login(entry) for entry in sources}
+    return {*given_up.with_ids(objects, sources), *given_up.with_ids(objects, targets)}
 
 
 def poll(look: t.Callable[[], Picture], good: t.Callable[[Picture], bool], tries: int) -> Picture:
@@ -220,9 +231,9 @@ def add_to_report(
         unchecked = [verdict.not_checked("whether messages are missing", "no backup and no saved cluster state")]
     found, left = missing(facts), [*_left_broken(facts, about, planned=not claims), *unchecked]
     if not claims:
-        planned = {one["object"] for one in report.get("plan") or ()}
+        planned = _objects(facts, report.get("plan") or (), result)
         beside = [one for one in found if one["id"] in _RESTORABLE or one["objects"][0] not in planned]
-        created = {one["object"] for one in report.get("plan") or () if one["step"] == "create"}
+        created = _objects(facts, (one for one in report.get("plan") or () if one["step"] == "create"), result)
         warnings = [
             verdict.as_warning(one)
             for one in beside

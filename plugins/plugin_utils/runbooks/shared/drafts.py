@@ -36,6 +36,7 @@ def of_recovery(verb: str, facts: loss.LossFacts, again: Json, results: list[Res
     """As `of_run`, with the streams that the run has held and restored."""
     recovered = loss.recoveries(facts, "recovered")
     results = [*results, *loss.results(facts, recovered)]
+    details["restored_ids"] = given_up.recovered_ids(facts)
     report = of_run(verb, facts, again, results, restored=given_up.restored(recovered), **details)
     return {**report, "warnings": [*report["warnings"], *loss.warnings(facts)]}
 

@@ -42,6 +42,8 @@ class BaseDecision(t.TypedDict, total=False):
     corrected: Corrected
     #: The engine copies them from the facts, so that the run skips the fences that the plan has ruled out.
     fences: dict[str, Preview]
+    #: As in `LossFacts`, for the steps that hold streams.
+    directories: dict[str, str]
 
 
 class BaseFacts(t.TypedDict, total=False):
@@ -136,6 +138,8 @@ class ClusterFacts(BaseFacts, total=False):
     after: Picture
     kubernetes: PodSet
     backups: Backups
+    #: See `accounts.entries`.
+    entries: dict[str, str]
     last_picture: str | None
     #: Whether there is a report of an earlier run.
     earlier: bool

@@ -13,12 +13,13 @@ import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_account_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_long_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import server_time_of
 
-from . import loss
-from .facts import Recoveries
+from . import accounts, loss
+from .facts import ClusterFacts, Recoveries, RestoreRun
 from .results import Picture, Recovery, Slurp
 
 #: The file beside the reports in which assess keeps them. Reports from before its picture are not read any more.
@@ -31,8 +32,26 @@ def restored(recovered: t.Iterable[Recovery]) -> list[str]:
 
 
 def restored_now(recovered: Recoveries | None) -> list[str]:
-    """What this run restored. `recovered`: the result of its loop of jetstream_account_recover, if there was one."""
-    return restored(loss.recoveries({"recovered": recovered or {}}, "recovered"))
+    """What this run restored, by account ID. `recovered`: its loop of jetstream_account_recover, if there was one."""
+    ran = (one for one in (recovered or {}).get("results") or () if not one.get("skipped"))
+    return restored({**one, "account": one.get("account") or one.get("item") or ""} for one in ran)
+
+
+def recovered_ids(facts: ClusterFacts) -> dict[str, str]:
+    """The IDs of the accounts in `restored`, by name, if they differ."""
+    return {name: one for one, name in accounts.of_cluster(facts.get("cluster") or {}).names.items() if name != one}
+
+
+def restored_ids(runs: t.Iterable[RestoreRun]) -> dict[str, str]:
+    """The same for the runbooks that restore, which call an account by its entry."""
+    ids = {run["source"]["into"]: run["result"].get("account", "") for run in runs}
+    return {name: one for name, one in ids.items() if is_account_id(one)}
+
+
+def with_ids(labels: t.Iterable[str], ids: t.Mapping[str, str]) -> list[str]:
+    """Accepted losses that outlast a rename."""
+    parts = (label.rpartition(" > ") for label in labels)
+    return [f"{ids.get(account, account)}{between}{rest}" for account, between, rest in parts]
 
 
 def restored_by(files: t.Iterable[Slurp]) -> list[str]:
@@ -59,7 +78,8 @@ def restored_by(files: t.Iterable[Slurp]) -> list[str]:
 
 def accepted_in(report: t.Mapping[str, t.Any]) -> list[str]:
     """What a report says was restored, with its time."""
-    return [f"{label} @ {report['finished_at']}" for label in report["details"].get("restored") or ()]
+    labels = with_ids(report["details"].get("restored") or (), report["details"].get("restored_ids") or {})
+    return [f"{label} @ {report['finished_at']}" for label in labels]
 
 
 def up_to(account: str, stream: str, last_seq: t.Any) -> str:
@@ -68,18 +88,19 @@ def up_to(account: str, stream: str, last_seq: t.Any) -> str:
 
 
 def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
-    """The latest accepted loss of each stream, with its sequence and its time.
+    """The latest accepted loss of each stream, with its account ID, its sequence and its time.
 
     A loss without them counts up to the present end of the stream, and only against what is older than the picture.
     Of a missing stream, only the acceptance of all its messages is kept.
     """
-    ends = {(one["account"], one["stream"]): one["last_seq"] for one in cluster["streams"]}
+    index, resolved = accounts.of_cluster(cluster), cluster.get("given_up_ids") or {}
+    ends = {(index.id_of(one["account"]), one["stream"]): one["last_seq"] for one in cluster["streams"]}
     now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(server_time_of(cluster) - 1))
     found = []
     for label in labels:
         account, _between, rest = (one.strip() for one in label.rpartition(" > "))
         stream, *limits = (one.strip() for one in rest.split(" @ "))
-        key = (cluster["account_ids"].get(account, account), stream)
+        key = (resolved.get(label) or index.id_of(account), stream)
         if key in ends or limits[:1] in ([], ["0"]):
             until = limits[1] if len(limits) > 1 else now
             found.append((until, key, limits[0] if limits else ends.get(key, 0)))

@@ -17,9 +17,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 
 from ..report import Loss, ResultEntry, Step, Warnings, in_account, result_entry, sentence_of
-from .cluster import whole_again
-from .facts import ClusterFacts, Output, Recoveries
-from .modules import Ask, Module, entry_of, has_failed, ran
+from .accounts import add_logins, directories, directory_ids, index_of
+from .cluster import unlisted_accounts, whole_again
+from .facts import BaseDecision, ClusterFacts, Output, Recoveries
+from .modules import CLUSTER_INFO, Ask, Module, checked, entry_of, has_failed, ran
 from .repository import source_options, store_login, store_options, stored_backups
 from .results import Backup, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
 from .variables import ClusterVariables, connection_of
@@ -38,6 +39,8 @@ class Extent(t.TypedDict, total=False):
 class LossFacts(ClusterFacts, total=False):
     """The facts of the runbooks about dead servers."""
 
+    #: The entries of `*_accounts` that the repair covers, each with the name of its account directory.
+    directories: dict[str, str]
     #: In check mode: the recovery and the hold of each account.
     previews: Recoveries
     previews_held: Recoveries
@@ -51,10 +54,38 @@ class LossFacts(ClusterFacts, total=False):
 Key = tuple[str, str]
 
 
+def add_directories(ask: Ask, own: ClusterVariables, facts: LossFacts) -> dict[str, str]:
+    """Add the fact `directories`, and return it. In operator mode, the account ID selects the directory."""
+    found = facts["directories"] = {name: name for name in covered_entries(ask, own, facts)}
+    if index_of(facts).operator_mode:
+        stored = facts.get("backups") or stored_backups(ask, own)
+        index = index_of({"cluster": facts["cluster"], "accounts": facts["accounts"], "backups": stored})
+        by_account, taken = directories(index, stored), directory_ids(stored)
+        for name in found:
+            account = index.of_login(name)
+            found[name] = by_account.get(account) or (index.id_of(account) if name in taken else name)
+    return found
+
+
+def covered_entries(ask: Ask, own: ClusterVariables, facts: LossFacts) -> list[str]:
+    """One entry of `*_accounts` for each account. A failed login blocks a repair only if its account is affected."""
+    names = facts["accounts"] = [str(one["name"]) for one in own["accounts"]]
+    add_logins(ask, own, facts["cluster"])
+    index = index_of(facts)
+    failed = {one["name"] for one in facts["cluster"].get("logins") or () if one["error"]}
+    if failed:
+        sources = {"accounts": own["accounts"], "last_picture": facts.get("last_picture"), **source_options(own)}
+        seen = checked(ask(CLUSTER_INFO, {**sources, "given_up": own["given_up"], "sample_interval": 0}))
+        affected = {*unlisted_accounts(seen), *(one["account"] for one in seen.get("only_on_dead") or ())}
+        failed = {name for name in failed if index.of_login(name) not in affected}
+    return [name for name in names if name not in failed and index.login_of(index.of_login(name)) == name]
+
+
 def each_account(
     ask: Ask,
     own: ClusterVariables,
     module: Module[Recovery],
+    sources: t.Mapping[str, str],
     *,
     check: bool,
     salvaged: str = "",
@@ -64,21 +95,22 @@ def each_account(
     """A module's results for the backups of each account, as a loop of Ansible registers them.
 
     `salvaged`: a path to read instead of the repository. `streams`: limits it to these accounts and their streams.
-    `more`: further options of the module.
+    `sources`: the fact `directories`. `more`: further options of the module.
     """
     root, store = (salvaged, store_login(own)) if salvaged else (own["repository"], source_options(own))
     found: list[Recovery] = []
-    for name in (str(one["name"]) for one in own["accounts"] if streams is None or one["name"] in streams):
-        options = {"path": f"{root}/{account_directory_name(name)}", "placement": own["placement"] or None, **store}
+    for name in (one for one in sources if streams is None or one in streams):
+        path = f"{root}/{account_directory_name(sources[name])}"
+        options = {"path": path, "placement": own["placement"] or None, **store}
         options.update(streams=streams[name] if streams else None, **more)
         login = connection_of(own["accounts"], name, own["system"])
         found.append({**ask(module, options, login, check=check), "item": name})
     return {"results": found}
 
 
-def held_notes(own: ClusterVariables) -> list[Output]:
+def held_notes(own: ClusterVariables, decision: BaseDecision) -> list[Output]:
     """Where the notes about held streams go. An account without backups has nothing to hold streams for."""
-    names = (account_directory_name(str(one["name"])) for one in own["accounts"])
+    names = map(account_directory_name, decision["directories"].values())
     return [Output(f"{own['repository']}/{name}", "repository", if_exists=True) for name in names]
 
 
@@ -126,14 +158,14 @@ def warn_of_unknown(accounts: t.Sequence[str], servers: str) -> list[str]:
 def recoveries(facts: LossFacts, name: t.Literal["previews", "previews_held", "held", "recovered"]) -> list[Recovery]:
     """The results of a loop over accounts, each with its `account`, by the name that the picture has for it.
 
-    `item` of each is how the loop names it: by its name or by its id.
+    `item` of each is the name of its entry in `*_accounts`.
     """
-    ids = ran(facts.get("cluster")).get("account_ids") or {}
+    index = index_of(facts)
     found: list[Recovery] = []
     for item in ran(facts.get(name)).get("results") or ():
         if not item.get("skipped"):
             given = item.get("item") or item.get("account") or ""
-            found.append({**item, "account": ids.get(item.get("account", "")) or ids.get(given) or given})
+            found.append({**item, "account": index.names.get(item.get("account", "")) or index.of_login(given)})
     return found
 
 
@@ -353,7 +385,7 @@ def remedies(
     older: t.Mapping[Key, Backup],
 ) -> list[str]:
     """Commands that restore what is still missing. `older`: backups that only older sets have."""
-    streams = by_stream(recovered)
+    streams, entries = by_stream(recovered), {one["account"]: one.get("item") for one in recovered}
     keys = [(one["account"], one["stream"]) for one in lost]
     backups = {older[key]["path"]: "" for key in keys if key in older}
     merging = {key: streams[key] for key in keys if streams.get(key, {}).get("on_conflict") == "merge"}
@@ -363,7 +395,7 @@ def remedies(
             beside = f"{one['stream']}_BACKUP"
             variables: dict[str, t.Any] = {
                 "restore_repository": repository,
-                "restore_account": one["account"],
+                "restore_account": entries[one["account"]] or one["account"],
                 "restore_streams": [one["stream"]],
                 "restore_stream_name": beside,
             }

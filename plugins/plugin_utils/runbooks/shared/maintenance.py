@@ -102,6 +102,11 @@ def need_whole(facts: MaintenanceFacts, off: t.Collection[str]) -> None:
 def why_not_whole(picture: Picture) -> str:
     """Why the cluster is not whole, as a sentence; nothing if it is."""
     critical = [one for one in picture["findings"] if one["severity"] == "critical"]
+    if picture.get("logins"):
+        # A damaged or obsolete credentials file matters only if its account is in the cluster.
+        critical = [
+            one for one in critical if one["id"] != "account_not_checked" or one["objects"][0] in picture["accounts"]
+        ]
     if critical:
         return f"{text.listing(critical[0]['objects']) or 'the cluster'}: {critical[0]['detail']}"
     # An evacuation that was killed leaves moves, which the next one ends.

@@ -12,13 +12,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State
 
 from ..report import Json
+from .accounts import age_of, directories, directory_ids, index_of, stored_id
 from .facts import ClusterFacts
 from .modules import BACKUP_INFO, INFO, Ask, checked, ran
-from .results import Backup, Backups, BackupSet, Drill, OfAccount, Transfer
+from .results import Backup, Backups, BackupSet, Drill, Transfer
 from .variables import BaseVariables, ClusterVariables
 
 # Directories outside of finished sets.
@@ -98,11 +97,14 @@ def listed_name(accounts: t.Collection[str], sets: t.Iterable[BackupSet], accoun
 
     `sets`: those of jetstream_backup_info. An unknown account is returned unchanged.
     """
+    sets = list(sets)
+    # A rename can leave the name in one directory, and the entry in another.
+    ids = {stored_id(one) for one in sets if account in (one["account"], one.get("account_name"))}
     for one in sets:
         directory = one["path"].split("/")[-2]
         names = {one["account"], one.get("account_id"), one.get("account_name"), directory}
         found = sorted({name for name in accounts if name in names})
-        if account not in accounts and account in names and len(found) == 1:
+        if account not in accounts and (account in names or ids == {stored_id(one)}) and len(found) == 1:
             return str(found[0])
     return account
 
@@ -110,32 +112,28 @@ def listed_name(accounts: t.Collection[str], sets: t.Iterable[BackupSet], accoun
 def newest_backups(facts: ClusterFacts) -> dict[tuple[str, str], Backup]:
     """The newest backup of each stream, under the account's name that the cluster has, by `backups`
     (jetstream_backup_info)."""
-    ids = ran(facts.get("cluster")).get("account_ids") or {}
+    index = index_of(facts)
     known = [one for one in ran(facts.get("backups")).get("backups") or () if one.get("status") not in _NO_SET]
-    # An account may have sets under its name and under its id: the later ones count.
-    known.sort(key=lambda one: float("inf") if (age := one.get("age")) is None else float(age), reverse=True)
-    return {(account_named(one, ids), str(one["stream"])): one for one in known}
+    # After a rename, an account can have several directories.
+    known.sort(key=age_of, reverse=True)
+    return {(index.of_stored(stored_id(one)), str(one["stream"])): one for one in known}
 
 
-def state_of(backup: Backup) -> State:
-    """How far a stream was in its backup."""
-    return of_entry({"account": "", **backup, "consumers": (), "created": backup.get("stream_created")})
+def newest_sets(facts: ClusterFacts) -> dict[str, BackupSet]:
+    """The newest set of each account, in any of its directories."""
+    index, sets = index_of(facts), ran(facts.get("backups")).get("sets") or ()
+    return {index.of_stored(stored_id(one)): one for one in sorted(sets, key=age_of, reverse=True) if one.get("newest")}
 
 
 def only_older(facts: ClusterFacts) -> dict[tuple[str, str], Backup]:
     """The backups of streams that the newest set of their account does not have: no recovery looks there."""
-    ids = ran(facts.get("cluster")).get("account_ids") or {}
-    sets = ran(facts.get("backups")).get("sets") or ()
-    newest = {(account_named(one, ids), one["set"]) for one in sets if one.get("newest")}
+    index, stored = index_of(facts), ran(facts.get("backups"))
+    superseded = directory_ids(stored).keys() - directories(index, stored).values()
+    sets = (one for one in stored.get("sets") or () if one.get("newest") and one.get("account") not in superseded)
+    newest = {(index.of_stored(stored_id(one)), one["set"]) for one in sets}
     return {
         key: one for key, one in newest_backups(facts).items() if one.get("set") and (key[0], one["set"]) not in newest
     }
-
-
-def account_named(one: OfAccount, ids: t.Mapping[str, str]) -> str:
-    """The account of a set or a backup. The name in its file overrides the name of its directory."""
-    directory = str(one.get("account_name") or one.get("account_directory") or one.get("account") or "")
-    return ids.get(str(one.get("account_id") or one.get("account"))) or ids.get(directory) or directory
 
 
 def full_backups(account: str, streams: t.Iterable[Transfer]) -> list[str]:

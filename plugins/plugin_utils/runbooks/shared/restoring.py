@@ -7,14 +7,17 @@
 from __future__ import annotations
 
 import glob
-import re
 import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text, values
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, details
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, account_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import (
+    account_directory_name,
+    account_of,
+    is_account_id,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND, time_text, up_to_microsecond
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.expiry import expiry_effect, expiry_summary
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
@@ -86,8 +89,6 @@ _MEANING: Json = {
 }
 #: What the plan of an AWX workflow passes on to the approved job.
 STATS: Json = {"sources": [], "planned_sets": {}}
-#: The public key of an account, which is its id in operator mode.
-_ID = re.compile("A[A-Z2-7]{55}")
 # A plan with one of these needs on_conflict. A merge also finishes a stream that has newer messages than its backup.
 _OVERWRITING = {"replace": ("would_replace",), "merge": ("would_replace", "would_merge", "would_finish")}
 _OF_MERGES = ("redeliver", "allow_data_loss")
@@ -411,7 +412,7 @@ def check_stored(account: str, stored: t.Sequence[str], repository: str, name: s
     if not stored:
         raise InputError(f"There are no backups in {repository}. Check the repository, or make a backup first.")
     accounts = sorted(account_of(one, (account,)) for one in stored)
-    if not any(_ID.fullmatch(one) for one in (account, *accounts)):
+    if not any(is_account_id(one) for one in (account, *accounts)):
         one_of(account, accounts, name)
 
 

@@ -169,6 +169,12 @@ class Simulation(t.TypedDict, total=False):
     effects: list[Effect]
 
 
+class Login(t.TypedDict):
+    name: str
+    account_id: str
+    error: str
+
+
 class Picture(Result, total=False):
     """The cluster. With the login of an account, or of a standalone server, it has no `meta`."""
 
@@ -179,6 +185,8 @@ class Picture(Result, total=False):
     accounts: list[str]
     account_ids: dict[str, str]
     summary: list[OfAccount]
+    logins: list[Login]
+    given_up_ids: dict[str, str]
     servers: list[Server]
     meta: Meta
     streams: list[Stream]
@@ -425,6 +433,7 @@ class RestoredStream(t.TypedDict, total=False):
 class Restore(Result, RestoredStream, total=False):
     """The restore of an account has `streams`. That of one stream has the keys of a stream itself."""
 
+    account: str
     streams: list[RestoredStream]
     stray_copies: list[StrayCopy]
 
@@ -558,6 +567,7 @@ class ConnectedServer(t.TypedDict, total=False):
 
 
 class Info(Result, total=False):
+    account_id: str
     account: str
     server: ConnectedServer
 

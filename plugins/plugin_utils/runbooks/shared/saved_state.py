@@ -14,16 +14,19 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import decoded, why
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, Note, details, located
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_account_id, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import not_json, too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import definitions_in
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import (
+    current_names,
+    definitions_in,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.definition import ConsumerDefinition, Definition
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import remaining, time_ns
 
-from . import comparison, files, records, restoring
+from . import accounts, comparison, files, records, restoring
 from .loss import Key, LossFacts
 from .modules import Ask, FatalError
 from .results import Backup, Picture
@@ -73,8 +76,13 @@ def read_if_usable(ask: Ask, own: ClusterVariables) -> tuple[Picture, str]:
 
 
 def read_for_repair(ask: Ask, own: ClusterVariables, facts: LossFacts) -> Picture:
-    """The state, if usable. Adds the fact `saved_streams`, from which a repair counts lost messages."""
+    """The state, if usable, with current account names. Adds `saved_streams`, from which a repair counts losses."""
     state = read_if_usable(ask, own)[0] if facts["last_picture"] else {}
+    if state:
+        ids = state.get("account_ids") or {}
+        name = current_names(ids, accounts.index_of(facts).with_former(ids.items()))
+        state = {**state, "streams": [{**one, "account": name(one["account"])} for one in state.get("streams") or ()]}
+        state["account_ids"] = {key: name(one) for key, one in ids.items()}
     now = int(server_time_of(facts["cluster"]) * SECOND)
     facts["saved_streams"] = {}
     for one in map(of_entry, state.get("streams") or ()):
@@ -87,7 +95,8 @@ def changes_since(backups: t.Mapping[Key, Backup], state: Picture) -> dict[Key, 
     """The changes to each stream since its backup, if the state is the newer one."""
     saved, ids, found = definitions_in(state), state.get("account_ids") or {}, {}
     for (account, stream), backup in backups.items():
-        new = saved.get((ids.get(account, account), stream))
+        owner = accounts.stored_id(backup)
+        new = saved.get((ids.get(owner, owner) if ids and is_account_id(owner) else account, stream))
         taken = time_ns(backup.get("current_at") or backup.get("started_at"))
         if new is not None and 0 < taken < new.taken:
             # Of a backup outside of a set, only the consumer names are listed.
@@ -102,11 +111,13 @@ def reverted(facts: restoring.RestoreFacts, state: Picture) -> list[Detail]:
     """A warning for each stream that a planned restore gives an outdated configuration. A merge keeps the live one."""
     stored = {one["path"]: one for info in facts["infos"]["results"] for one in info.get("backups") or ()}
     backups = {
-        (run["source"]["account"], one["stream"]): stored[one["path"]]
+        (run["source"]["into"], one["stream"]): stored[one["path"]]
         for run in facts.get("previews") or ()
-        if run["source"]["account"] == run["source"]["into"] and not run["source"].get("stream_name")
+        if not run["source"].get("stream_name")
         for one in restoring.streams_of(run)
         if one["status"] in ("would_create", "would_replace") and one.get("path") in stored
+        if run["source"]["account"] == run["source"]["into"]
+        or accounts.stored_id(stored[one["path"]]) == run["result"].get("account")
     }
     return details(_note(" > ".join(key), changes) for key, changes in changes_since(backups, state).items())
 

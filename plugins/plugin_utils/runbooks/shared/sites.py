@@ -26,6 +26,7 @@ from ..report import (
     sentence_of,
 )
 from . import drafts, verdict
+from .accounts import age_of, directory_ids
 from .facts import BaseDecision, BaseFacts, Output
 from .loss import unreadable
 from .modules import INFO, Ask, checked, has_failed, ran
@@ -56,6 +57,7 @@ class SiteFacts(BaseFacts, total=False):
     """`here` is the name of the standby site, and `there` that of the other one."""
 
     account: str
+    account_id: str
     here: str
     there: str
     #: The address that takes the safety backups, if any.
@@ -88,6 +90,7 @@ def name_sites(ask: Ask, own: SiteVariables, facts: SiteFacts, *, both: bool = T
     """Add the names of the sites, `here` and `there`, and of the `account`. Raises InputError if one is silent."""
     found = checked(ask(INFO, {}, own["site"]))
     facts.update({"account": str(found.get("account") or ""), "here": _name(found), "there": ""})
+    facts["account_id"] = str(found.get("account_id") or facts["account"])
     if not both or not own["origin"]:
         return
     other = ask(INFO, {}, own["origin"])
@@ -126,11 +129,11 @@ def safety_options(ask: Ask, own: DemotionVariables, facts: SiteFacts) -> Json:
         remedy = f"If its disk is not persistent, set {own['verb']}_safety_path."
         facts["fallbacks"] = [f"The repository is unavailable, so safety backups stay on this host. {remedy} {why}"]
         return {"safety_path": None}
-    # The servers may know the account by its id, and the repository by its name.
-    known = (
-        one["path"].split("/")[-2] for one in stored.get("sets") or () if one.get("account_id") == facts["account"]
-    )
-    name = next(known, account_directory_name(facts["account"] or "$G"))
+    # The directory can have any name, and the one with the account's name can belong to another account.
+    sets = sorted(stored.get("sets") or (), key=age_of)
+    known = (one["path"].split("/")[-2] for one in sets if one.get("account_id") == facts["account_id"])
+    unused = facts["account_id"] if facts["account"] in directory_ids(stored) else facts["account"]
+    name = next(known, account_directory_name(unused or "$G"))
     facts["safety_repository"] = f"{own['repository'].rstrip('/')}/{name}"
     return {"repository": facts["safety_repository"], **store_options(own)}
 

@@ -172,7 +172,15 @@ def hold_streams(
 ) -> None:
     """`streams`: by account; by default all that have a backup and no live copy. Raises InputError."""
     saved = comparison.picture_of(runner.ask, runner.own)
-    held = loss.each_account(runner.ask, runner.own, ACCOUNT_HOLD, check=False, streams=streams, last_picture=saved)
+    held = loss.each_account(
+        runner.ask,
+        runner.own,
+        ACCOUNT_HOLD,
+        runner.decision["directories"],
+        check=False,
+        streams=streams,
+        last_picture=saved,
+    )
     runner.done["held"] = held
     for one in held["results"]:
         if has_failed(one) and one.get("error") != "path_not_found":

@@ -101,7 +101,7 @@ def _restore(path: str, own: t.Sequence[StrayCopy], elsewhere: t.Sequence[str]) 
     accepted = {"accept_loss_of": elsewhere} if elsewhere else {}
     variables = {
         "restore_repository": path,
-        "restore_account": own[0]["account"],
+        "restore_account": own[0]["account_id"],
         "restore_streams": sorted(glob.escape(one["stream"]) for one in own),
         "restore_on_conflict": "replace",
         # What jetstream_salvage saves has one replica.
