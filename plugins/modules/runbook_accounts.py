@@ -50,6 +50,10 @@ options:
     type: list
     elements: str
     default: []
+  earlier:
+    description: Whether the restore is for a named backup set or a point in time.
+    type: bool
+    default: false
   as_of:
     description: Read a versioned S3 bucket as it was at this time.
     type: str

@@ -56,6 +56,8 @@ class Deployment:
         for node in self.nodes:
             resolver = {"type": "full", "dir": str(node.root / "resolver"), "allow_delete": True, "interval": "1h"}
             servers.setup.options.node_extra[node.name] = {"resolver": resolver, "resolver_preload": preload}
+            if node.routes:  # to every member, as the manual asks
+                node.routes = lambda: [f"nats-route://{one.host}:{one.cluster_port}" for one in self.nodes]
         servers.start()
 
     def sign(self, tenant, issuer=None, **times):

@@ -25,7 +25,7 @@ from .._nats.errors import NatsError, OptionsError, PermissionDeniedError
 from .._nats.jwts import Claims
 from .._nats.logins import why_expired
 from .._nats.model import Json
-from .._nats.options import make_options
+from .._nats.options import context_overrides, make_options
 from .._nats.resolver import UPDATE, Resolver, open_resolver
 from .._nats.subjects import may_publish
 from .._repository.account_records import JWTS, KINDS, UNCOVERED, AccountRecords
@@ -33,7 +33,7 @@ from .._repository.errors import BackupError
 from .._repository.transfer import optional_record
 from .._restore import jwts
 from .._store.place import StoreError
-from .argspec import ACCOUNTS, CONNECTION, COPIES, ArgumentSpec
+from .argspec import ACCOUNTS, CONNECTION, COPIES, ArgumentSpec, variables_by_option
 from .backup_prune import keep_of
 from .module import Context, Outcome
 from .shared import tenants
@@ -53,6 +53,7 @@ SPEC = CONNECTION.merge(ACCOUNTS).merge(
             "backed_up": {"type": "dict", "default": {}},
             "ignore": {"type": "list", "elements": "str", "default": []},
             "push": {"type": "list", "elements": "str", "default": []},
+            "earlier": {"type": "bool", "default": False},
             "as_of": {"type": "str"},
             "keep": {"type": "dict", "default": {}},
             **COPIES,
@@ -89,22 +90,23 @@ async def _resolver(params: Json) -> t.AsyncIterator[Resolver | None]:
 
 
 def _discover(context: Context) -> Outcome:
-    params, owners = context.params, dict[str, str]()
+    params, sets = context.params, {}
     listed, system = tenants.listed_logins(params), make_options(params)
     files, warnings = tenants.read_directory(params["credentials_dir"], [*listed, tenants.read_login("", params)])
+    warnings += context_overrides(params, system, variables_by_option())
     try:
-        owners = tenants.directory_owners(params) if params["repository"] else {}
+        sets = tenants.newest_sets(params) if params["repository"] else {}
     except _UNREADABLE as exc:  # a repair, or a backup to another destination, must go on
         text = f"Accounts are named after their credentials files, because the repository cannot be read. {exc}"
         warnings.append(Note("not_compared", text, cause="account_records"))
     shared = {key: getattr(system, key) for key in INHERITED if getattr(system, key) is not None}
     shared["servers"] = list(system.servers)
-    named = dict(zip(tenants.name_accounts(files, listed, owners), files))
+    named = dict(zip(tenants.name_accounts(files, listed, tenants.layout(sets, [*files, *listed])), files))
     values = {
         "accounts": [{**shared, "name": name, "credentials": one.path} for name, one in named.items()],
         "aliases": {
             **{alias: name for name, one in named.items() for alias in (one.name, one.account) if alias},
-            **{name: name for name in (*owners, *named, *(one.name for one in listed))},
+            **{name: name for name in (*sets, *named, *(one.name for one in listed))},
         },
     }
     return Outcome(False, values, warnings=tuple(warnings))
@@ -167,7 +169,8 @@ async def _plan(context: Context) -> Outcome:
     """What a restore into this cluster needs. Tenants do not connect yet."""
     params, warnings = context.params, list[Note]()
     logins, records = tenants.listed_logins(params), await asyncio.to_thread(_records, params)
-    owners = await asyncio.to_thread(tenants.directory_owners, params)
+    directories = tenants.layout(await asyncio.to_thread(tenants.newest_sets, params), logins)
+    owners = directories.owners
     ids = {one.name: one.account or owners.get(one.name, "") for one in logins}
     uncovered, stored, differences = dict[str, str](), jwts.StoredJwts(), list[jwts.Difference]()
     with _optional("which accounts the backups do not cover", warnings):
@@ -185,8 +188,9 @@ async def _plan(context: Context) -> Outcome:
         "logins": {
             one.name: {
                 "id": ids[one.name],
-                "directory": tenants.own_directory(one, owners)
-                or tenants.other_spelling(params["repository"], one.name),
+                "directory": tenants.source_directory(
+                    params["repository"], one, directories, earlier=params["earlier"]
+                ),
                 "problem": _login_problem(one, pushed),
             }
             for one in logins

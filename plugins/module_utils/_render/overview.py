@@ -10,7 +10,7 @@ import datetime
 import statistics
 import typing as t
 
-from .._base.paths import is_account_id
+from .._base.account_directories import Activity, successors
 from .._base.text import count, duration, size
 from .._base.times import SECOND, parse_ns
 
@@ -83,19 +83,14 @@ def make_overview(
 
 def _with_superseded(accounts: t.Sequence[Json]) -> list[Json]:
     """Add `superseded_by` to each directory whose account is now backed up into another one, as after a rename."""
-    by_id: dict[str, list[tuple[int, str, list[int]]]] = {}
+    activities = []
     for account in accounts:
-        whole = [one for one in account["sets"] if one["whole"] and one["finished_at"]]
-        if whole and is_account_id(account.get("account_id", "")):
+        if whole := [one for one in account["sets"] if one["whole"] and one["finished_at"]]:
             last = parse_ns(whole[-1]["checked"] or whole[-1]["finished_at"])
             times = [parse_ns(one["finished_at"]) for one in whole]
-            by_id.setdefault(account["account_id"], []).append((last, account["account"], times))
-    successors = {}
-    for *others, (_last, newest, its_times) in map(sorted, by_id.values()):
-        # Directories that received sets during the same period belong to separate jobs, and each must stay current.
-        ended = (name for last, name, times in others if not any(times[0] <= one <= last for one in its_times))
-        successors.update({name: {"superseded_by": newest} for name in ended})
-    return [{**account, **successors.get(account["account"], {})} for account in accounts]
+            activities.append(Activity(last, account["account"], account.get("account_id", ""), times))
+    later = successors(activities)
+    return [{**one, "superseded_by": later[one["account"]]} if one["account"] in later else one for one in accounts]
 
 
 def _is(cell: Json, part: str, key: str, value: t.Any) -> bool:

@@ -36,6 +36,7 @@ from .shared.results import Accounts, Backup, Picture, Restore, Server
 from .shared.runbook import Runbook
 
 _MOST_NAMES = 30
+_OTHER_ID = "The backups of that name have another account ID; to use them anyway, run restore with restore_into."
 
 
 class Variables(RestoreVariables, total=False):
@@ -71,6 +72,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     facts.update({"push_accounts": own["push_accounts"], "ignore_accounts": own["ignore_accounts"]})
     request = {
         "operation": "plan",
+        "earlier": restoring.is_explicit(own),
         "repository": own["repository"],
         "accounts": own["accounts"],
         "push": own["push_accounts"],
@@ -90,16 +92,11 @@ def _require_target(picture: Picture) -> str:
 
 
 def _directories(facts: Facts) -> dict[str, str]:
-    """The repository directory of each account that has one. Its name counts only if no directory has its ID."""
-    logins, owners = (tenants := facts.get("tenants", {})).get("logins", {}), tenants.get("owners", {})
-    ids = {one["id"] for one in logins.values() if one["id"]}
+    """The repository directory of each account that has one."""
+    logins = facts.get("tenants", {}).get("logins", {})
     stored = {account_of(one, facts["accounts"]) for one in facts.get("stored") or ()}
-    found = {}
-    for name in facts["accounts"]:
-        login = logins.get(name, {})
-        if login.get("directory") or (name in stored and owners.get(name) not in ids - {login.get("id")}):
-            found[name] = login.get("directory") or name
-    return found
+    found = {name: logins.get(name, {}).get("directory", name) for name in facts["accounts"]}
+    return {name: directory for name, directory in found.items() if directory in stored}
 
 
 def _without_backups(facts: Facts) -> dict[str, str]:
@@ -110,7 +107,7 @@ def _without_backups(facts: Facts) -> dict[str, str]:
         "run a backup, or list it in jetstream_ignore_accounts."
     )
     return {
-        name: login["problem"] or why
+        name: login["problem"] or (why if login["directory"] else f"{why} {_OTHER_ID}")
         for name, login in logins.items()
         if name not in directories and {name, login["id"]}.isdisjoint(facts["ignore_accounts"])
     }
@@ -236,7 +233,9 @@ def _sources(facts: Facts) -> list[Source]:
     usable = [name for name in directories if name not in facts.get("blocked", ())]
     if not usable:
         raise InputError(f"Nothing was changed. {_describe_blocked(facts) or 'No listed account has a backup.'}")
-    return [{"account": directories[name], "into": name, "stream_name": ""} for name in usable]
+    # Two entries can have logins of one account.
+    targets = {directories[name]: name for name in usable}
+    return [{"account": directory, "into": name, "stream_name": ""} for directory, name in targets.items()]
 
 
 def _unplaceable(picture: Picture, backups: t.Sequence[SourceBackup], options: Json) -> str:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.account_directories import Directories
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, Note, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_account_id
@@ -18,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model impo
 
 from .report import Draft, Json
 from .shared import drafts, given_up, restoring, saved_state, strays
-from .shared.accounts import directories, directory_ids
+from .shared.accounts import directories, directory_ids, layout
 from .shared.facts import Source
 from .shared.modules import INFO, Ask, ran
 from .shared.repository import account_names, listed_name, sets_for_names, stored_backups
@@ -89,7 +90,8 @@ def _identify(ask: Ask, own: Variables, facts: Facts) -> None:
         found = ask(INFO, {"streams": []}, connection_of(own["accounts"], name, {}))
         if account_id := found.get("account_id"):  # the preview reports a failed login
             facts["logins"][name], facts["names"][account_id] = account_id, found["account"]
-            if name == chosen and owners.get(name) == account_id and own["into"] in ("", *facts["accounts"]):
+            only = [directory for directory, owner in owners.items() if owner == account_id] == [name]
+            if name == chosen and only and own["into"] in ("", *facts["accounts"]):
                 return
 
 
@@ -176,18 +178,16 @@ def _directory(facts: Facts, entry: str) -> str:
     if entry not in facts.get("logins", {}):
         return entry
     index = AccountIndex(logins=facts["logins"])
-    found = directories(index, facts["called"]).get(index.of_login(entry))
+    found = layout(index, facts["called"]).of(index.of_login(entry), entry, earlier=restoring.is_explicit(facts))
     if not found:
         _refuse_other_tenant(facts, entry)
-    # The entry's own directory can have the set or the point in time, and a more recent one only later backups.
-    is_own = directory_ids(facts["called"]).get(entry) == facts["logins"][entry]
-    return entry if not found or (is_own and (facts.get("set") or facts.get("before"))) else found
+    return found or entry
 
 
 def _refuse_other_tenant(facts: Facts, entry: str) -> None:
-    """Raise InputError if the directory of that name has another account's backups. A new deployment has no old ID."""
+    """Raise InputError if the directory of that name has another account's backups."""
     owners, logins = directory_ids(facts["called"]), facts["logins"]
-    if entry in owners and entry in logins and {*owners.values()} & {*logins.values()}:
+    if Directories(owners, {}, logins).is_foreign(entry, logins.get(entry, "")):
         raise InputError(
             f"Nothing was changed: the directory {entry} has the backups of account {owners[entry]}, but the login of "
             f"{entry} belongs to account {logins[entry]}. To restore them into that other account, set both "

@@ -372,3 +372,34 @@ def test_another_cluster_cannot_put_its_jwts_into_a_destination(site, make_serve
     (before,) = versions(offsite)
     failed(runbooks(staging, jetstream_copies=copies).run("backup"))
     assert versions(offsite) == [before]
+
+
+def test_a_listed_account_never_gets_the_backups_of_its_namesake(site, books):
+    gone, other = site.add("acme"), site.add("other")
+    ok(books.run("backup"))
+    site.delete(gone)
+    site.file("acme").unlink()
+    new = site.add("acme", 0, login=False)
+    ok(books.run("backup"))
+    site.rebuild()
+    entry = {"name": "acme", "servers": site.servers.urls, "credentials": str(new.client)}
+    assert failed(books.run("cluster_loss", jetstream_accounts=[entry], **CONFIRM)).names("acme", "another account ID")
+    assert (site.messages(new), site.messages(other)) == (None, other.sent)
+
+
+def test_a_departed_tenant_is_no_loss_but_a_missing_file_is(site, books):
+    gone, late, other = site.add("gone"), site.add("late"), site.add("other")
+    ok(books.run("backup"))
+    site.delete(gone)
+    site.file("gone").unlink()
+    ok(books.run("backup"))
+    site.rebuild()
+    site.file("late").unlink()
+    ran = failed(books.run("cluster_loss", **CONFIRM))
+    assert ran.names("late")
+    assert site.messages(other) == other.sent
+    site.user(late, site.file("late"))
+    ok(books.run("cluster_loss", **CONFIRM))
+    assert (site.messages(late), site.stored(gone)) == (late.sent, [None])
+    ran = ok(books.run("assess", assess_sample_interval=0, jetstream_ignore_accounts="gone"))
+    assert ran.report["details"]["status"] == "ok"

@@ -497,7 +497,7 @@ def test_a_wrong_key_is_no_finding_about_the_backups() -> None:
 def repository(*streams: dict[str, Any], **answers: Any) -> Host:
     """A repository with a backup of ORDERS. `streams`: what a restore would do."""
     found = {"find": {"files": [{"path": "/r/APP", "mtime": 0}]}, "backup_info": listing(stored())}
-    found["runbook_accounts"] = {"logins": {"APP": {"id": "", "directory": "", "problem": ""}}}
+    found["runbook_accounts"] = {"logins": {"APP": {"id": "", "directory": "APP", "problem": ""}}}
     return Host(**{**found, "account_restore": {"streams": list(streams)}, **answers})
 
 

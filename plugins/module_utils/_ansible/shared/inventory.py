@@ -15,6 +15,7 @@ import math
 import os
 import typing as t
 
+from ..._base.account_directories import Activity, successors
 from ..._base.connection_options import INHERITED
 from ..._base.files import PICTURE, read_text, unreadable
 from ..._base.lookup import is_dir, subdirectories
@@ -397,6 +398,10 @@ class History:
         #: About backups that were needed, and cannot be read.
         self.warnings: list[Note] = []
 
+    def finished(self) -> list[int]:
+        """When each set was finished, by the clock of the backup host."""
+        return [parse_ns(one.finished_at) for one in self.sets]
+
     def lost(self, name: str, stream: str) -> KnownBackup | None:
         """The backup of lost messages in the set `name`."""
         directory = os.path.join(os.path.dirname(self.sets[0].path), name, stream)
@@ -418,17 +423,27 @@ def histories(context: Context) -> list[History]:
     return [one for path in paths for one in _accounts(path, _DEPTH)]
 
 
-def superseded_at(found: t.Iterable[History]) -> t.Callable[[KnownBackup], float]:
+def superseded_at(found: t.Sequence[History]) -> t.Callable[[KnownBackup], float]:
     """Returns a lookup of when a backup's directory got its last set, if the account has moved to another directory.
 
     That happens after a rename. For all other backups, the time is infinite.
     """
-    by_account: dict[str, dict[History, int]] = {}
-    for one in found:
-        if one.sets and (about := one.sets[-1].about) and is_account_id(about.account):
-            by_account.setdefault(about.account, {})[one] = parse_ns(about.checked or about.finished_at)
-    older = (one for own in by_account.values() for one in sorted(own, key=own.__getitem__)[:-1])
-    ends = {os.path.dirname(one.sets[-1].path): one.sets[-1].finished_ns / 1e9 for one in older}
+    activities = [
+        Activity(
+            parse_ns(about.checked or about.finished_at),
+            os.path.dirname(one.sets[-1].path),
+            about.account,
+            one.finished(),
+        )
+        for one in found
+        if one.sets and (about := one.sets[-1].about)
+    ]
+    superseded = successors(activities)
+    ends = {
+        path: one.sets[-1].finished_ns / 1e9
+        for one in found
+        if one.sets and (path := os.path.dirname(one.sets[-1].path)) in superseded
+    }
     return lambda backup: ends.get(os.path.dirname(os.path.dirname(backup.path)), math.inf)
 
 

@@ -10,6 +10,7 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.paths import account_of
+from ..._base.times import parse_ns
 from ..._cluster.picture.inventory import KnownBackup
 from ..._repository.errors import BackupError
 from ..._repository.local.merge_log import MergeLogs, Merges
@@ -60,6 +61,9 @@ class StoredHistory(History):
                 self.warnings.append(Note("repository_damaged", text, cause="set_unusable"))
         manifest = self._manifests[name].get(stream)
         return of_manifest(manifest, f"{path}/{stream}", self.name, merges) if manifest else None
+
+    def finished(self) -> list[int]:
+        return [parse_ns(one.finished_at) for one in self._heads]
 
     def lost(self, name: str, stream: str) -> KnownBackup | None:
         return self._backup(name, stream, self.logs.merges(stream))

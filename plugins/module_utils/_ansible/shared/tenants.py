@@ -12,15 +12,18 @@ import os
 import time
 import typing as t
 
+from ..._base.account_directories import Directories
 from ..._base.files import FileError
 from ..._base.lookup import is_dir, names_in
 from ..._base.notes import Note
-from ..._base.paths import account_directory_name, account_of, is_address
+from ..._base.paths import account_directory_name, account_of, is_account_id, is_address
+from ..._base.times import parse_ns
 from ..._nats.errors import AuthenticationError, OptionsError
 from ..._nats.jwts import Claims
-from ..._nats.logins import kind_of_key, user_claims
+from ..._nats.logins import user_claims
 from ..._nats.options import make_options
 from ..._repository.errors import BackupError
+from ..._repository.local.set_file import SetFile
 from ..._repository.local.sets import BackupSet, listed_sets, newest
 from ..._repository.local.wrong_path import account_path
 from ..._repository.remote.sets import Source, newest_readable
@@ -86,11 +89,8 @@ def read_directory(path: str, others: t.Sequence[Login]) -> tuple[list[Login], l
     return chosen, warnings
 
 
-def directory_owners(params: Params) -> dict[str, str]:
-    """The account ID for each directory in the option `repository`, the least recently used first.
-
-    It is empty if the newest backup set cannot be read: that fails only the runs for this account.
-    """
+def newest_sets(params: Params) -> dict[str, SetFile | None]:
+    """The newest set of each directory in the option `repository`. An unreadable one affects only its own account."""
     path, found = params["repository"], dict[str, t.Optional[BackupSet]]()
     if is_address(path):
         store, identities = store_at(path.rstrip("/"), params), keys(params)
@@ -107,33 +107,37 @@ def directory_owners(params: Params) -> dict[str, str]:
             found[os.path.basename(directory)] = None
             with contextlib.suppress(BackupError, FileError):
                 found[os.path.basename(directory)] = newest(listed_sets(directory))
-    by_age = sorted(found.items(), key=lambda pair: pair[1].name if pair[1] else "")
-    return {account_of(name): one.about.account if one and one.about else "" for name, one in by_age}
+    return {account_of(name): one.about if one else None for name, one in found.items()}
 
 
-def own_directory(login: Login, owners: t.Mapping[str, str]) -> str:
-    """The directory with the backups of a login's account ID, preferably the one with its name; empty if none."""
-    own = [name for name, owner in owners.items() if owner and owner == login.account]
-    return login.name if login.name in own else own[-1] if own else ""
+def layout(sets: t.Mapping[str, SetFile | None], logins: t.Iterable[Login]) -> Directories:
+    """The directories of operator-mode accounts."""
+    known = {name: one for name, one in sets.items() if one and is_account_id(one.account)}
+    by_age = sorted(known, key=lambda name: parse_ns(known[name].checked or known[name].finished_at))
+    return Directories(
+        {name: known[name].account for name in by_age},
+        {name: {stream for stream, member in one.streams.items() if member.digest} for name, one in known.items()},
+        {one.name: one.account for one in logins},
+    )
 
 
-def other_spelling(repository: str, name: str) -> str:
-    """The directory that is named after an account's ID instead of its `name`, or the reverse; empty if none."""
-    path = os.path.join(repository, account_directory_name(name))
-    return "" if is_address(path) or (found := account_path(path)) == path else account_of(os.path.basename(found))
+def source_directory(repository: str, login: Login, directories: Directories, *, earlier: bool) -> str:
+    """Where to look for the backups of a login. Empty if the directory of its name belongs to another tenant."""
+    if found := directories.of(login.account, login.name, earlier=earlier):
+        return found
+    path = os.path.join(repository, account_directory_name(login.name))
+    name = account_of(os.path.basename(path if is_address(path) else account_path(path)), [login.name])
+    return "" if directories.is_foreign(name, login.account) else name
 
 
-def name_accounts(files: t.Sequence[Login], listed: t.Sequence[Login], owners: t.Mapping[str, str]) -> list[str]:
+def name_accounts(files: t.Sequence[Login], listed: t.Sequence[Login], directories: Directories) -> list[str]:
     """The directory for each file: that of its account, or else the name of the file unless another account has it."""
     taken = {one.name for one in listed}
-    names = [own_directory(one, {name: owners[name] for name in owners if name not in taken}) for one in files]
-    # If no ID is known, the deployment was rebuilt with new keys, and only the names link it to its backups.
-    same_deployment = any(own_directory(one, owners) for one in (*files, *listed))
+    names = ["" if (own := directories.of(one.account, one.name)) in taken else own for one in files]
     taken.update(names)
     for index, one in enumerate(files):
         if not names[index]:
-            foreign = same_deployment and one.account and kind_of_key(owners.get(one.name, ""))
             distinct = f"{one.name}-{one.account[:8]}" if one.account else os.path.basename(one.path)
-            names[index] = distinct if foreign or one.name in taken else one.name
+            names[index] = distinct if one.name in taken or directories.is_foreign(one.name, one.account) else one.name
             taken.add(names[index])
     return names

@@ -9,6 +9,7 @@ from __future__ import annotations
 import collections
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.account_directories import Directories
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of, is_account_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.accounts import AccountIndex, fingerprints
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
@@ -77,18 +78,19 @@ def directory_ids(stored: Backups) -> dict[str, str]:
     return found
 
 
-def directories(index: AccountIndex, stored: Backups) -> dict[str, str]:
-    """The directory with the newest backups of each operator-mode account, by display name."""
-    owners = {name: index.of_id(one) for name, one in directory_ids(stored).items()}
-    found = {account: name for name, account in owners.items()}
+def layout(index: AccountIndex, stored: Backups) -> Directories:
+    """The directories of the operator-mode accounts in a repository, with accounts by display name."""
     streams: dict[str, set[str]] = collections.defaultdict(set)
     for one in stored.get("backups") or ():
         streams[one.get("account_name", "")].add(one["stream"])
-    for account, newest in found.items():
-        # A second job can back up some of the streams into another directory.
-        if owners.get(entry := index.login_of(account)) == account and streams[newest] < streams[entry]:
-            found[account] = entry
-    return found
+    owners = {name: index.of_id(one) for name, one in directory_ids(stored).items()}
+    return Directories(owners, streams, {entry: index.of_login(entry) for entry in index.logins})
+
+
+def directories(index: AccountIndex, stored: Backups) -> dict[str, str]:
+    """The directory with the newest backups of each operator-mode account, by display name."""
+    found = layout(index, stored)
+    return {account: found.of(account, index.login_of(account)) for account in found.owners.values()}
 
 
 def entries(facts: ClusterFacts) -> dict[str, str]:

@@ -232,7 +232,7 @@ def preview(
         # The module fetches each stream when its turn comes.
         options = {"temp_path": own["fetch_path"], **options, **({"as_of": own["as_of"]} if own["as_of"] else {})}
         facts["fetched_into"] = options["temp_path"]
-    facts["planned_sets"] = {} if _is_explicit(own) else _planned_sets(own, dict(zip(chosen, found)))
+    facts["planned_sets"] = {} if is_explicit(own) else _planned_sets(own, dict(zip(chosen, found)))
     previews: list[RestoreRun] = []
     restores: list[RestoreCall] = []
     backups = backups_of(facts, variable=f"{own['verb']}_streams")
@@ -255,15 +255,16 @@ def preview(
     return {**decide(facts), "sources": [run["source"] for run in previews], "restores": restores}
 
 
-def _is_explicit(own: RestoreVariables) -> bool:
-    return bool(own["before"]) or own["set"] not in ("", "latest", None)
+def is_explicit(request: RestoreVariables | RestoreFacts) -> bool:
+    """Whether the user has chosen a backup set or a point in time."""
+    return bool(request.get("before")) or request.get("set") not in ("", "latest", None)
 
 
 def _choose(ask: Ask, own: RestoreVariables, account: str) -> tuple[RestoreVariables, Backups]:
     """The variables that select an account's backups, and those backups. An earlier plan fixes what is the latest."""
     given: object = own.get("planned_sets") or {}
     planned = given.get(account) if isinstance(given, dict) else given
-    if planned is None or _is_explicit(own):
+    if planned is None or is_explicit(own):
         return own, _stored(ask, own, account)
     if not (isinstance(planned, dict) and planned.get("set") and planned.get("finished_at")):
         raise InputError(f"{own['verb']}_planned_sets has no set and finished_at for {account}. Run a new plan.")
