@@ -114,6 +114,10 @@ owners:
   description: The account ID for each repository directory.
   type: dict
   returned: with the operation plan
+deleted:
+  description: The streams in each directory whose account was gone at the last backup.
+  type: dict
+  returned: with the operation plan
 saved_at:
   description: When the backed-up JWTs last changed.
   type: str

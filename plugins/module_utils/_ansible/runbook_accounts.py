@@ -196,6 +196,11 @@ async def _plan(context: Context) -> Outcome:
             for one in logins
         },
         "owners": owners,
+        "deleted": {
+            name: sorted(directories.streams[name])
+            for name, account in owners.items()
+            if stored.current and not stored.unreadable and account not in stored.current
+        },
         "uncovered": uncovered,
         "saved_at": stored.time,
         "differences": [

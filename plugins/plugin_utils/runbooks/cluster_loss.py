@@ -27,7 +27,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states
 
 from .report import Draft, Json, Loss, Step, Warnings, result_entry, sentence_of
 from .shared import account_jwts, cluster, comparison, coverage, drafts, given_up, restoring, saved_state, verdict
-from .shared.accounts import index_of, source_ids, state_of
+from .shared.accounts import index_of, of_cluster, source_ids, state_of
 from .shared.facts import RestoreRun, Source
 from .shared.modules import ACCOUNTS, CLUSTER_INFO, Ask, checked, has_failed, ran
 from .shared.repository import store_options, time_span
@@ -36,6 +36,8 @@ from .shared.results import Accounts, Backup, Picture, Restore, Server
 from .shared.runbook import Runbook
 
 _MOST_NAMES = 30
+_DELETED = "was deleted before the last backup"
+_UNLISTED = "is not in cluster_loss_accounts or jetstream_credentials_dir"
 _OTHER_ID = "The backups of that name have another account ID; to use them anyway, run restore with restore_into."
 
 
@@ -153,7 +155,7 @@ def decide(facts: Facts) -> RestoreDecision:
     options = facts.get("options") or {}
     check_target(picture, backups, options)
     warnings: Warnings = [
-        f"Account {one} has backups, but is not restored because it is not in cluster_loss_accounts."
+        f"Account {one} has backups, but is not restored because it {_DELETED if one in tenants.get('deleted', ()) else _UNLISTED}."
         for one in _left_out(facts)
     ]
     decision: RestoreDecision = {
@@ -333,7 +335,22 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
 
     restored = _directories(facts).keys() - facts["blocked"].keys()
     own = {**own, "accounts": [one for one in own["accounts"] if connects(one["name"])]}
+    own["given_up"] = [*own["given_up"], *_not_missed(facts)]
     comparison.compare(ask, own, facts)
+
+
+def _not_missed(facts: Facts) -> t.Iterator[str]:
+    """The streams of deleted and of ignored accounts, unless the run restores those accounts."""
+    tenants, directories = facts["tenants"], _directories(facts)
+    owners = tenants.get("owners", {})
+    restored = {owners.get(one, one) for one in directories.values()}
+    for name, streams in tenants.get("deleted", {}).items():
+        yield from (f"{owners[name]} > {one}" for one in streams if owners[name] not in restored)
+    saved = of_cluster(facts["picture"])
+    for one in facts["picture"].get("streams") or ():
+        account = saved.id_of(one["account"])
+        if account not in restored and not {account, one["account"]}.isdisjoint(facts["ignore_accounts"]):
+            yield f"{account} > {one['stream']}"
 
 
 def conclude(facts: Facts) -> Draft:
@@ -431,7 +448,14 @@ def _conclude_streams(facts: Facts) -> Draft:
         report["outcome"] = "done" if report["changed"] else "nothing_to_do"
     report["sentence"] += restoring.describe_skipped(rows)
     restoring.close(
-        report, facts, shown, [f"account {one} is not in cluster_loss_accounts" for one in _left_out(facts)]
+        report,
+        facts,
+        shown,
+        [
+            f"account {one} {_UNLISTED}"
+            for one in _left_out(facts)
+            if one not in facts.get("tenants", {}).get("deleted", ())
+        ],
     )
     return comparison.add_to_report(facts, report, again)
 

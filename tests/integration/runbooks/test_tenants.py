@@ -387,9 +387,12 @@ def test_a_listed_account_never_gets_the_backups_of_its_namesake(site, books):
     assert (site.messages(new), site.messages(other)) == (None, other.sent)
 
 
-def test_a_departed_tenant_is_no_loss_but_a_missing_file_is(site, books):
+def test_a_departed_tenant_is_no_loss_but_a_missing_file_is(site):
+    books = runbooks(site, jetstream_ignore_accounts=["scratch"])
     gone, late, other = site.add("gone"), site.add("late"), site.add("other")
+    site.add("scratch", login=False)
     ok(books.run("backup"))
+    ok(books.run("assess", assess_sample_interval=0))
     site.delete(gone)
     site.file("gone").unlink()
     ok(books.run("backup"))
@@ -401,5 +404,3 @@ def test_a_departed_tenant_is_no_loss_but_a_missing_file_is(site, books):
     site.user(late, site.file("late"))
     ok(books.run("cluster_loss", **CONFIRM))
     assert (site.messages(late), site.stored(gone)) == (late.sent, [None])
-    ran = ok(books.run("assess", assess_sample_interval=0, jetstream_ignore_accounts="gone"))
-    assert ran.report["details"]["status"] == "ok"

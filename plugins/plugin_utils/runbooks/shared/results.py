@@ -774,6 +774,7 @@ class Accounts(Result, total=False):
     jwts: int
     logins: dict[str, AccountLogin]
     owners: dict[str, str]
+    deleted: dict[str, list[str]]
     saved_at: str
     differences: list[JwtDifference]
     pushed: list[str]
