@@ -155,7 +155,8 @@ def decide(facts: Facts) -> RestoreDecision:
     options = facts.get("options") or {}
     check_target(picture, backups, options)
     warnings: Warnings = [
-        f"Account {one} has backups, but is not restored because it {_DELETED if one in tenants.get('deleted', ()) else _UNLISTED}."
+        f"Account {one} has backups, but is not restored because it "
+        f"{_DELETED if one in tenants.get('deleted', ()) else _UNLISTED}."
         for one in _left_out(facts)
     ]
     decision: RestoreDecision = {
