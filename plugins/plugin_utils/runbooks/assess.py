@@ -660,8 +660,10 @@ def _site_sentence(facts: Facts) -> list[str]:
 def _lag_of(facts: Facts, stream: Stream) -> Json:
     """The proven lag of a stream of the cluster, as more fields of an entry in a report's `streams`."""
     for one in site_status.mirrors(facts["lag"]) if facts.get("lag") else ():
-        account = of_cluster(facts["cluster"]).names.get(facts["lag"].get("account_id", ""), one["account"])
-        if (account, one["stream"]) == (stream["account"], stream["stream"]):
+        if one["stream"] != stream["stream"]:
+            continue
+        names = of_cluster(facts["cluster"]).names
+        if names.get(facts["lag"].get("account_id", ""), one["account"]) == stream["account"]:
             return {"mirror": one["state"], "mirror_lag": one["lag_seconds"]}
     return {}
 

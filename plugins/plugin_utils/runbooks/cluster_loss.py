@@ -483,9 +483,9 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
     # The target can have other names than the saved state, and in a new deployment also other IDs.
     saved = pictured.get("account_ids") or {}
     into = {
-        saved.get(ids[one["account"]], one["account"]): one["into"]
+        (saved.get(account_id, account_id) if saved else one["account"]): one["into"]
         for one in facts.get("sources") or ()
-        if one["account"] in ids
+        if (account_id := ids.get(one["account"]))
     }
     stored = {(one.get("into", one["account"]), one["stream"]): one for one in backups}
     targets = given_up.restored_ids(runs or facts.get("previews") or ())

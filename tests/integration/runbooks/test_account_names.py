@@ -114,7 +114,7 @@ def test_name_and_id_find_the_same_sets(operator: Server, tmp_path: Path) -> Non
     team = ident(operator, "team")
     by_id = runbooks(operator, tmp_path, {"team": team})
     ok(by_id.run("backup"))
-    assert [one.name for one in by_id.repository.iterdir()] == [team]
+    assert {one.name for one in by_id.repository.iterdir()} == {team, ".cluster"}
     found = ok(by_id.run("assess", assess_sample_interval=0)).report["details"]["findings"]
     assert f"{TEAM} > ORDERS" not in [each for one in found if one["id"] == "backup_missing" for each in one["objects"]]
     about = json.loads(next(by_id.repository.glob("*/2*.json")).read_text())
@@ -125,7 +125,7 @@ def test_name_and_id_find_the_same_sets(operator: Server, tmp_path: Path) -> Non
     assert about["account_name"] == TEAM
     by_name = runbooks(operator, tmp_path, {"team": TEAM})
     assert ok(by_name.run("backup")).report["outcome"] == "nothing_to_do"
-    assert [one.name for one in by_name.repository.iterdir()] == [team]
+    assert {one.name for one in by_name.repository.iterdir()} == {team, ".cluster"}
     ok(by_name.run("verify"))
     client = kit.App(operator, "team")
     client.api("STREAM.DELETE.ORDERS")
