@@ -11,8 +11,10 @@
     - name: Find the current user's default directories
       natsops.jetstream.runbook_write:
         defaults:
-          backups: /var/backups/nats
-          reports: /var/log/natsops
+          backups: /var/backups/nats{{ report_suffix }}
+          reports: /var/log/natsops{{ report_suffix }}
+      vars:
+        report_suffix: "{{ '-' ~ backup_host_instance if backup_host_instance | default('default', true) != 'default' else '' }}"
       register: report_usable
       when: jetstream_repository is not defined or (jetstream_reports is not defined and report_page is not defined)
 

@@ -7,17 +7,20 @@
 from __future__ import annotations
 
 import os
+import re
 import typing as t
 
 from ansible import constants, context
 from ansible.plugins.action import ActionBase
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host import instances
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.payload import pack
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.plan import Plan, layout
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.plan import Plan, for_instance, layout
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.variables import Variables
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.host_files import content_of, stage
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.directories import instance_defaults
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
     cut_values,
@@ -26,7 +29,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown
 
 _ROLE = "backup_host"
 # A removal reads only these, so it needs no vault.
-_BASIC = [f"{_ROLE}_{name}" for name in ("state", "user", "path", "config_path", "home")]
+_BASIC = [f"{_ROLE}_{name}" for name in ("state", "instance", "user", "path", "config_path", "home")]
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -34,7 +37,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     _requires_connection = False
     _supports_check_mode = True
-    _VALID_ARGS = frozenset({"unreadable", "has_server"})
+    _VALID_ARGS = frozenset({"unreadable", "has_server", "python", "compare"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Return the plan. Secrets are only in the staged files, so no task needs no_log."""
@@ -50,17 +53,33 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             raise InputError(wrong)
         variables, args = Variables(task_vars, self._templar, self._loader), self._task.args
         warnings = _unknown(_ROLE, variables, task_vars)
-        own = variables.effective(_ROLE, _BASIC)
+        own = for_instance(variables.effective(_ROLE, _BASIC), variables.options(_ROLE))
+        own = {name: own[name] for name in ("prefix", *(one.removeprefix(f"{_ROLE}_") for one in _BASIC))}
         paths = layout(own)
         python = self._templar.template(task_vars.get("ansible_python_interpreter", constants.INTERPRETER_PYTHON))
         # For manual runs, the inventory names the environment that this role creates and removes.
-        interpreter = "auto_silent" if python.startswith(os.path.join(own["path"], "")) else python
-        found = {"state": own["state"], "paths": paths, "interpreter": interpreter}
+        ours = re.match(rf"{re.escape(os.path.join(own['path'], ''))}|/opt/natsops(-[\w-]+)?/venv/", python)
+        interpreter = "auto_silent" if ours else python
+        found = {**own, "paths": paths, "interpreter": interpreter}
+        # Not an argument of the task, because it has secrets.
+        lines = task_vars.get("__backup_host_instances", {}).get("stdout_lines", ()) if args.get("compare") else ()
+        others = {one.name: one for one in instances.installed(lines)}
+        old = others.pop(own["instance"], None)
+        found["shared"] = {path: one.name for one in others.values() for path in one.files}
+        new = instances.Instance(own["instance"], tuple(os.path.normpath(own[one]) for one in ("path", "config_path")))
         if own["state"] == "absent":
+            instances.check_separate(new, others.values())
             return found
 
-        own = variables.effective(_ROLE)
-        plan = Plan(own, variables, self._loader, args.get("unreadable", ()), has_server=args.get("has_server", True))
+        defaults = {f"jetstream_{name}": path for name, path in instance_defaults(own["instance"]).items()}
+        variables = Variables({**defaults, **task_vars}, self._templar, self._loader)
+        own = {**variables.effective(_ROLE), **own}
+        host = {"has_server": args.get("has_server", True), "python": args.get("python", "")}
+        plan = Plan(own, variables, self._loader, args.get("unreadable", ()), **host)
+        public = plan.public()
+        new = instances.configured(new, plan.contents)
+        public["notices"] += instances.check_successor(new, old, replace=own["replace"]) if old else []
+        instances.check_separate(new, others.values())
         warnings += [one for runbook in plan.jobs for one in _unknown(runbook, variables, task_vars)]
         if self._connection.transport == "local":
             lost = sorted(name for name in os.environ if name.startswith("NATS_") and name not in own["environment"])
@@ -71,7 +90,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         digest, archive = pack()
         return {
             **found,
-            **plan.public(),
+            **public,
             "warnings": list(dict.fromkeys(warnings)),
             "release": f"{paths['releases']}/{digest}",
             "archive": stage(archive, ".tar.gz"),

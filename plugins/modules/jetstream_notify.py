@@ -15,6 +15,8 @@ description:
   - Sends a notification that summarizes a runbook report or an event from the C(natsops.jetstream.watch) event source.
   - A delivery failure causes only a warning, so it never interrupts a recovery.
   - Notifications contain no secrets.
+  - The notification of a report names the sending host, and the C(backup_host) instance of a scheduled job. The JSON
+    payload has them in C(host) and C(instance).
 options:
   about:
     description:

@@ -22,6 +22,16 @@ DOCUMENTATION:
       description: Whether the service user can run the nats-server binary for restore drills.
       type: bool
       default: true
+    python:
+      description: Path and version of the Python for the virtual environment.
+      type: str
+      default: ""
+      version_added: 1.3.0
+    compare:
+      description: Whether to refuse conflicts with the instances that the role has found on the host.
+      type: bool
+      default: false
+      version_added: 1.3.0
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:

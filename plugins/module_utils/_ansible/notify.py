@@ -12,7 +12,9 @@ import email.utils
 import http.client
 import inspect
 import json
+import os
 import smtplib
+import socket
 import ssl
 import typing as t
 import urllib.error
@@ -59,9 +61,8 @@ NOTIFY = ArgumentSpec(
 )
 
 
-async def notify(context: Context) -> Outcome:
-    """The work of jetstream_notify."""
-    params = context.params
+def check_recipients(params: t.Mapping[str, t.Any]) -> None:
+    """Raise OptionsError unless the options name a usable recipient."""
     if not (params["webhook"] or params["mail_to"]):
         raise OptionsError("The notification has no recipient. Set webhook, mail_to, or both.")
     url = urllib.parse.urlsplit(params["webhook"] or "")
@@ -69,6 +70,12 @@ async def notify(context: Context) -> Outcome:
         raise OptionsError("webhook must be a URL that starts with https:// or http://.")
     if params["mail_to"] and not params["mail_from"]:
         raise OptionsError("mail_to requires mail_from, the sender address.")
+
+
+async def notify(context: Context) -> Outcome:
+    """The work of jetstream_notify."""
+    params = context.params
+    check_recipients(params)
     about = params["about"]
     if not about or not isinstance(about, (str, dict)):
         raise OptionsError("about must be the path of a report, or a dictionary that contains a report or a finding.")
@@ -76,12 +83,14 @@ async def notify(context: Context) -> Outcome:
         message = of_finding(about)
     else:
         report = about if isinstance(about, dict) else read_report(about, "about")
-        message = of_report(report)
+        # The scheduled jobs of a backup host set this variable.
+        message = of_report(report, socket.gethostname(), os.environ.get("NATSOPS_INSTANCE", ""))
         if report["outcome"] not in params["outcomes"]:
             sentence = f"Nothing was sent: {report['outcome']} is not listed in outcomes."
             return Outcome(False, {"sent": [], "title": message.title}, sentence=sentence)
     ways: dict[str, t.Callable[[], list[Note]]] = {}
     if params["webhook"]:
+        url = urllib.parse.urlsplit(params["webhook"])
         ways[f"the webhook at {url.hostname}"] = lambda: _post(params, message)
     if params["mail_to"]:
         ways[f"the mail server {params['mail_server']}"] = lambda: _mail(params, message)

@@ -37,13 +37,14 @@ class Message:
         return {"text": text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")}
 
 
-def of_report(report: Json) -> Message:
+def of_report(report: Json, host: str = "", instance: str = "") -> Message:
     """The lines that a runbook shows at its end, the most important first."""
     report = each_text(report, without_secrets)
     title = f"{report['verb']}: {report['outcome'].replace('_', ' ')}"
-    lines = [report["sentence"], *listed(report)[:-1]]
+    sender = [f"Sent from {host}{f', instance {instance}' if instance else ''}."] if host else []
+    lines = [report["sentence"], *sender, *listed(report)[:-1]]
     kept = {key: value for key, value in report.items() if key not in _LARGE}
-    return Message(shown(title), "\n".join(map(shown, lines)), {"report": kept})
+    return Message(shown(title), "\n".join(map(shown, lines)), {"report": kept, "host": host, "instance": instance})
 
 
 def of_finding(finding: Json) -> Message:

@@ -8,9 +8,12 @@ from __future__ import annotations
 
 import gzip
 import hashlib
+import io
 import pathlib
 import tarfile
+import zipfile
 
+from ansible import release
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import Kind, read_bytes
 
 COLLECTION = pathlib.Path(__file__).parents[3]
@@ -23,6 +26,12 @@ _CONTENT = (
 )
 # Fixed, so that the digest depends only on the content. Ansible zips modules, and zip has no dates before 1980.
 _MTIME = 1_700_000_000
+_ALERTS_MAIN = b"""\
+import sys
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.stopped import main
+if __name__ == "__main__":
+    main(*sys.argv[1:])
+"""
 
 
 def pack(root: pathlib.Path = COLLECTION) -> tuple[str, bytes]:
@@ -38,3 +47,22 @@ def pack(root: pathlib.Path = COLLECTION) -> tuple[str, bytes]:
         packed += entry.tobuf() + content + bytes(-len(content) % tarfile.BLOCKSIZE)
     packed += bytes(2 * tarfile.BLOCKSIZE)
     return hashlib.sha256(packed).hexdigest()[:16], gzip.compress(packed, 1)
+
+
+def pack_alerts() -> bytes:
+    """A zip application that runs `stopped` with only the standard library, as Ansible runs a module."""
+    ansible = pathlib.Path(release.__file__).parent
+    sources = (
+        (pathlib.PurePath("ansible"), ansible, "release.py"),
+        (pathlib.PurePath("ansible"), ansible, "module_utils/**/*.py"),
+        (_INSTALLED, COLLECTION, "plugins/*_utils/**/*.py"),
+    )
+    files = {
+        top / one.relative_to(root): read_bytes(one, SOURCE) for top, root, some in sources for one in root.glob(some)
+    }
+    packages = {parent / "__init__.py": b"" for name in files for parent in name.parents if parent.name}
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w") as archive:
+        for name, content in sorted({**packages, **files, pathlib.PurePath("__main__.py"): _ALERTS_MAIN}.items()):
+            archive.writestr(zipfile.ZipInfo(str(name)), content)
+    return packed.getvalue()

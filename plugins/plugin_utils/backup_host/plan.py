@@ -16,22 +16,39 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import read_text
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import backup, hooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import backup, hooks, notifications
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
 from . import needs
+from .instances import DEFAULT
 from .payload import SOURCE
 from .pitfalls import pitfalls
 from .variables import Variables, as_yaml
 
+_DIRECTORIES = ("path", "config_path", "home")
 _TIMERS = ("backup", "assess", "verify", "drill")
 # Their old reports are deleted. No runbook reads them, unlike those of restores and repairs.
 _HOURLY = ("assess", "archive")
 
 
+def for_instance(own: Json, options: Json) -> Json:
+    """The role's options with the default directories of the instance, and the `prefix` of its units."""
+    name = own["instance"] or DEFAULT
+    if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_-]{0,63}", name):
+        raise InputError(
+            "backup_host_instance must start with a letter or digit, and have at most 64 letters, digits, underscores "
+            "and hyphens."
+        )
+    if name in ("salvage", "survivors"):
+        raise InputError(f"backup_host_instance cannot be {name}: the repair runbooks use /var/backups/nats-{name}.")
+    suffix = "" if name == DEFAULT else f"-{name}"
+    paths = {one: own[one] + suffix for one in _DIRECTORIES if own[one] == options[f"backup_host_{one}"]["default"]}
+    return {**own, **paths, "instance": name, "prefix": f"natsops{suffix}"}
+
+
 def layout(own: Json) -> dict[str, str]:
     """The paths that belong to the role, and that `absent` removes. Raises InputError."""
-    for name in ("path", "config_path", "home"):
+    for name in _DIRECTORIES:
         # Units and scripts have them without quotes.
         if not re.fullmatch(r"(/[\w.-]+)+/?", str(own[name])):
             raise InputError(
@@ -43,6 +60,9 @@ def layout(own: Json) -> dict[str, str]:
     return {
         **{name: os.path.join(own["path"], name) for name in ("venv", "releases", "server")},
         "launcher": os.path.join(own["path"], "bin/natsops-run"),
+        "stopped": os.path.join(own["path"], "bin/natsops-stopped"),
+        "alerts": os.path.join(own["path"], "bin/natsops-stopped.pyz"),
+        "staging": os.path.join(own["path"], ".staged"),
         "config": os.path.join(own["config_path"], "jobs"),
         "work": os.path.join(own["home"], f".jobs-{own['user']}"),
     }
@@ -52,16 +72,25 @@ class Plan:
     """What to install. `own`: the options of the role. Raises InputError or StoreError.
 
     `unreadable`: the files of which the service user needs a copy. `has_server`: whether it can run nats-server.
+    `python`: the path and version of the host's Python.
     """
 
     def __init__(
-        self, own: Json, variables: Variables, loader: t.Any, unreadable: t.Container[str], *, has_server: bool
+        self,
+        own: Json,
+        variables: Variables,
+        loader: t.Any,
+        unreadable: t.Container[str],
+        *,
+        has_server: bool,
+        python: str,
     ) -> None:
         _check(own)
         self._own, self._variables, self._loader, self._unreadable = own, variables, loader, unreadable
         self._paths = layout(own)
         #: The content of the files in the configuration directory, by name. Only this has secrets.
         self.contents: dict[str, str] = {}
+        self._venv = ""
         self.notices: list[str] = []
         self._files: dict[str, Json] = {}
         self._inventory: Json = {}
@@ -71,8 +100,10 @@ class Plan:
                 self._add_job(runbook, has_server=has_server)
         backup.check_variables(t.cast("backup.Variables", self.jobs["backup"]))
         self.notices += pitfalls(self.jobs)
+        # Such a hook may mount the repository or fetch credentials, and check mode does not run it.
+        self._has_hooks = False
         self._units = self._list_units()
-        self._configure()
+        self._configure(python)
 
     def public(self) -> Json:
         """What the tasks of the role need to know."""
@@ -83,6 +114,8 @@ class Plan:
                 if pathlib.PurePath(path).is_relative_to(managed):
                     raise InputError(f"{path} is in {managed}, which the role replaces. Choose another path.")
         return {
+            "venv": self._venv,
+            "has_hooks": self._has_hooks,
             "units": self._units,
             "directories": directories,
             "files": [self._files[path] for path in sorted(self._files)],
@@ -117,26 +150,28 @@ class Plan:
             self._inventory.update(read)
 
     def _list_units(self) -> list[Json]:
-        units = []
+        units, prefix = [], self._own["prefix"]
         for runbook in (one for one in _TIMERS if one in self.jobs):
-            units.append({"name": f"natsops-{runbook}.service", "kind": "service", "runbook": runbook})
+            units.append({"name": f"{prefix}-{runbook}.service", "kind": "service", "runbook": runbook})
             if schedule := self._own[f"{runbook}_schedule"]:
-                units.append({**units[-1], "name": f"natsops-{runbook}.timer", "kind": "timer", "schedule": schedule})
+                units.append({**units[-1], "name": f"{prefix}-{runbook}.timer", "kind": "timer", "schedule": schedule})
             else:
                 self.notices.append(f"{runbook} is not scheduled: backup_host_{runbook}_schedule is empty.")
         for account in dict.fromkeys(map(str, self._own["continuous"] or ())):
             if known := [one["name"] for one in self.jobs["archive"]["accounts"]]:
                 one_of(account, known, "backup_host_continuous")
-            name = f"natsops-archive@{_file_name(account)}"
+            name = f"{prefix}-archive@{_file_name(account)}"
             self.contents[f"{name}.yml"] = as_yaml({"archive_account": account})
             arguments = f" -e @{self._paths['config']}/{name}.yml"
             units.append({"name": f"{name}.service", "kind": "service", "runbook": "archive", "arguments": arguments})
         return units
 
-    def _configure(self) -> None:
+    def _configure(self, python: str) -> None:
         for name in ("jetstream_notifications", "jetstream_metrics"):
             if not isinstance(self._inventory.get(name) or {}, dict):
                 raise InputError(f"{name} must be a dictionary of options. See docs/automation.md.")
+        if options := self._inventory.get("jetstream_notifications"):
+            notifications.check(options)
         if self._inventory.pop("jetstream_kubernetes", None):
             self.notices.append("The scheduled jobs do not inspect the pods of jetstream_kubernetes.")
         environment = needs.with_files(self._own["environment"], self._locate, "backup_host_environment")
@@ -149,13 +184,20 @@ class Plan:
         }
         if self._own["server_url"]:
             inventory["drill_server_binary"] = f"{self._paths['server']}/nats-server"
-        host = {"ansible_connection": "local", "ansible_python_interpreter": f"{self._paths['venv']}/bin/python"}
-        requirements = needs.requirements(self.jobs, {**inventory, **environment})
+        lines = (*needs.requirements(self.jobs, {**inventory, **environment}), *self._own["requirements"])
+        requirements = "".join(f"{line}\n" for line in lines)
+        # pip gets a new environment for new requirements. It is hidden because the role of 1.2.0 would delete it.
+        digest = hashlib.sha256(f"{python}\n{requirements}".encode()).hexdigest()[:16]
+        self._venv = f"{self._paths['releases']}/.venv-{digest}"
+        host = {"ansible_connection": "local", "ansible_python_interpreter": f"{self._venv}/bin/python"}
+        files = sorted({*self._files, *map(os.path.normpath, self._own["files"])})
         self.contents |= {
             "inventory.yml": as_yaml({"all": {"hosts": {"localhost": host}, "vars": inventory}}),
             "environment": "".join(f"export {name}={shlex.quote(str(one))}\n" for name, one in environment.items()),
             "notifications.json": json.dumps(inventory.get("jetstream_notifications") or {}),
-            "requirements.txt": "".join(f"{line}\n" for line in (*requirements, *self._own["requirements"])),
+            "requirements.txt": requirements,
+            # The other instances must neither change nor remove these.
+            "files": "".join(f"{path}\n" for path in files),
         }
 
     def _hook_variables(self) -> Json:
@@ -166,6 +208,7 @@ class Plan:
         if wrong:
             raise InputError(wrong)
         kept = [one for one in given or () if any(one["at"] in hooks.points_of(runbook) for runbook in self.jobs)]
+        self._has_hooks = any(one["at"].startswith("before_") for one in kept)
         found: Json = {}
         for index, hook in enumerate(kept):
             if hook.get("tasks"):

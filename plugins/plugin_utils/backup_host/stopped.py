@@ -4,8 +4,9 @@
 
 """The ExecStopPost of a backup host's units: notifies about a failure that the runbook has not reported itself.
 
-It runs no playbook, so it also works with a broken inventory or a full disk. OnFailure would not do: whether it fires
-for a service that restarts depends on the version of systemd.
+It runs no playbook, so it also works with a broken inventory or a full disk. It imports only what a module may, so that
+`payload.pack_alerts` can run it without the virtual environment. OnFailure would not do: whether it fires for a service
+that restarts depends on the version of systemd.
 """
 
 from __future__ import annotations

@@ -15,6 +15,7 @@ import yaml
 from ansible.errors import AnsibleError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import read_text
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import looks_like_path
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import VERSION
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import own_variables, refusal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import read_hooks, words_in_task_files
@@ -25,6 +26,7 @@ from .payload import COLLECTION, SOURCE
 
 _ROLES = COLLECTION / "roles"
 _UNDEFINED = re.compile(r"'\w+' is undefined|has no attribute '\w+'")
+_NO_FILE = re.compile(r"(?:access(?:ing)? the file '|could not locate file in lookup: )([^'\n]+)")
 _CONDITIONS = ("when", "changed_when", "failed_when", "until", "that")
 # Every run gets these from Ansible.
 _MAGIC = re.compile(r"(ansible|inventory|role)_.*|(host)?vars|groups|group_names|omit|play_hosts|playbook_dir")
@@ -99,6 +101,12 @@ class Variables:
             # Ansible's message can quote the value.
             undefined = _UNDEFINED.search(str(exc))
             why = undefined[0] if undefined else "check its templates, lookups and vault, and tag passwords !unsafe"
+            if file := _NO_FILE.search(str(exc)):
+                why = (
+                    f"lookup('file', ...) cannot read {file[1] if looks_like_path(file[1]) else 'its file'} on the "
+                    "controller. Ansible resolves a relative path in the playbook's directory. For a file beside the "
+                    "inventory, use lookup('file', inventory_dir ~ '/NAME')"
+                )
         raise InputError(f"{name} cannot be resolved: {why}.")
 
 

@@ -114,8 +114,9 @@ class RunbookAction(CheckedAction):
             if self.has_default(name, task_vars)
             and directories.shared_name(verb, name.removeprefix(f"{verb}_")) not in task_vars
         ]
+        instance = str(self._templar.template(task_vars.get("backup_host_instance", "")) or "")
         try:
-            paths.update(directories.usable_defaults(verb, {**own, **paths}, unset, self.asking(task_vars)))
+            paths.update(directories.usable_defaults(verb, {**own, **paths}, unset, self.asking(task_vars), instance))
         except InputError as exc:
             return paths, warnings, str(exc)
         return paths, warnings, ""

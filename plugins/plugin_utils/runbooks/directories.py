@@ -48,7 +48,18 @@ def from_user_directory(verb: str, own: t.Mapping[str, t.Any]) -> tuple[dict[str
     return paths, list(warnings.values())
 
 
-def usable_defaults(verb: str, own: Json, unset: t.Container[str], ask: Ask) -> dict[str, str]:
+def instance_defaults(instance: str) -> dict[str, str]:
+    """The default directories of a named instance of the role backup_host. Manual runs use them too."""
+    if instance in ("", "default"):
+        return {}
+    return {
+        "repository": f"/var/backups/nats-{instance}",
+        "reports": f"{_REPORTS}-{instance}",
+        "fetch_path": f"/var/lib/natsops-{instance}/fetched",
+    }
+
+
+def usable_defaults(verb: str, own: Json, unset: t.Container[str], ask: Ask, instance: str = "") -> dict[str, str]:
     """For each `unset` variable: the object store, its default, or a directory of this user. Raises InputError."""
     names = {name: fallback for name, fallback in _FALLBACKS.items() if own.get(name) and name in unset}
     if verb == "salvage" and "path" in unset:
@@ -61,6 +72,9 @@ def usable_defaults(verb: str, own: Json, unset: t.Container[str], ask: Ask) -> 
         stored = {name: address for name, address in own_places.items() if names.pop(name, None)}
     else:
         names.pop("fetch_path", None)
+    for name, path in instance_defaults(instance).items():
+        if name in names:
+            own, names[name] = {**own, name: path}, f"{names[name]}-{instance}"
     # Only the reports can have an address here: their default follows `<verb>_path`.
     defaults = {fallback: _REPORTS if is_address(own[name]) else own[name] for name, fallback in names.items()}
     chosen = checked(ask(WRITE, {"defaults": defaults}))["defaults"] if defaults else {}

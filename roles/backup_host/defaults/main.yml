@@ -1,5 +1,7 @@
 ---
 backup_host_state: present
+backup_host_instance: default
+backup_host_replace: false
 backup_host_backup_schedule: "*-*-* 02:00"
 backup_host_assess_schedule: "*-*-* *:30"
 backup_host_verify_schedule: Sat *-*-* 04:00

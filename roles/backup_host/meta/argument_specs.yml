@@ -6,6 +6,7 @@ argument_specs:
       - >-
         Installs a service user, a virtual environment, this collection, credentials and systemd timers. Then takes a
         first backup with the timer's command. The role runs as root through C(become).
+      - A changed configuration replaces the installed one only after a backup has succeeded with it.
       - The jobs get shared variables and runbook variables, such as C(backup_keep), from the inventory.
     options:
       backup_host_state:
@@ -15,6 +16,21 @@ argument_specs:
         type: str
         choices: [present, absent]
         default: present
+      backup_host_instance:
+        description:
+          - Name of this installation. Each cluster on a backup host needs its own. Use letters, digits, C(_) and C(-).
+          - >-
+            Any other name than V(default) gives units such as C(natsops-NAME-backup.timer), and appends C(-NAME) to the
+            default directories, including the repository and the reports. Set it in the inventory, so that manual runs
+            use the same directories.
+        type: str
+        default: default
+        version_added: 1.3.0
+      backup_host_replace:
+        description: Allow this run to switch the instance to another cluster and repository. The first cluster's backups end.
+        type: bool
+        default: false
+        version_added: 1.3.0
       backup_host_backup_schedule:
         description: Schedule for C(backup), as a systemd calendar expression. An empty schedule removes the timer.
         type: str

@@ -8,14 +8,14 @@
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent
-  loop: "{{ __backup_host_created + [__backup_host_record] }}"
+  loop: "{{ __backup_host_created | reject('in', __backup_host_compared.shared) | list + [__backup_host_record] }}"
   diff: false
 
 - name: Remove empty installation directories
   ansible.builtin.command:
     argv: [rmdir, --ignore-fail-on-non-empty, "{{ item }}"]
     removes: "{{ item }}"
-  loop: ["{{ __backup_host_paths.launcher | dirname }}", "{{ backup_host_path }}", "{{ backup_host_config_path }}"]
+  loop: ["{{ __backup_host_paths.launcher | dirname }}", "{{ __backup_host_checked.path }}", "{{ __backup_host_checked.config_path }}"]
   when: __backup_host_paths.launcher in __backup_host_created
 
 - name: Show what was kept

@@ -3,7 +3,8 @@
   ansible.builtin.find:
     paths: ["{{ __backup_host_paths.config }}", "{{ __backup_host_paths.releases }}"]
     file_type: any
-    excludes: [ansible.cfg]
+    hidden: true
+    excludes: [ansible.cfg, "{{ __backup_host_stamp | basename }}"]
   register: __backup_host_found
   when: __backup_host_created is truthy
 
@@ -14,7 +15,8 @@
   loop: "{{ __backup_host_found.files | default([]) | map(attribute='path') | reject('in', __backup_host_current) | list }}"
   vars:
     __backup_host_current: >-
-      {{ [__backup_host_plan.release] + __backup_host_plan.configuration | list + __backup_host_plan.files | map(attribute='duplicate') | list }}
+      {{ [__backup_host_plan.release, __backup_host_plan.venv] + __backup_host_plan.configuration | list
+         + __backup_host_plan.files | map(attribute='duplicate') | list }}
   register: __backup_host_removed
   check_mode: false
   changed_when: __backup_host_removed.rc == 0

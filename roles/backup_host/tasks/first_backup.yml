@@ -25,13 +25,13 @@
 
     - name: Take a backup with the timer's command
       ansible.builtin.command:
-        cmd: "{{ 'sh -s natsops-backup.service' if __backup_host_booted else 'env -i ' ~ __backup_host_command ~ ' natsops.jetstream.backup' }}"
+        cmd: "{{ 'sh -s ' ~ __backup_host_service if __backup_host_booted else 'env -i ' ~ __backup_host_command ~ ' natsops.jetstream.backup' }}"
         stdin: "{{ lookup('ansible.builtin.file', 'run_unit.sh') if __backup_host_booted else omit }}"
       register: __backup_host_backup
       changed_when: true
       # One account's failure must not keep the continuous backups of the others from starting.
       failed_when: false
-      when: __backup_host_due and not ansible_check_mode
+      when: __backup_host_due and not ansible_check_mode and 'output' not in __backup_host_switched
 
     - name: Start the continuous backups
       ansible.builtin.systemd_service:
@@ -43,9 +43,7 @@
     - name: Fail if the first backup failed
       ansible.builtin.fail:
         msg: >-
-          The jobs are installed, but the first backup failed. Fix the cause and run this playbook again. {{
-          __backup_host_output | select('match', 'fatal: ') | list | last | default(__backup_host_output[-15:] | join('
-          ')) }}
+          The jobs are installed, but the first backup failed. Fix the cause and run this playbook again. {{ __backup_host_error }}
       vars:
         __backup_host_output: "{{ __backup_host_backup.stdout_lines | default([]) + __backup_host_backup.stderr_lines | default([]) }}"
       when: __backup_host_backup is not skipped and __backup_host_backup.rc | default(1) != 0

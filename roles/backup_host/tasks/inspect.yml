@@ -21,3 +21,17 @@
     src: "{{ __backup_host_record }}"
   register: __backup_host_recorded
   when: __backup_host_record_file.stat.exists
+
+- name: Read the configuration of the installed instances
+  ansible.builtin.command:
+    argv: [sh, -s, "{{ __backup_host_unit_path }}"]
+    stdin: "{{ lookup('ansible.builtin.file', 'instances.sh') }}"
+  register: __backup_host_instances
+  check_mode: false
+  changed_when: false
+  no_log: true
+
+- name: Refuse to end or mix their backups
+  natsops.jetstream.runbook_schedule:
+    compare: true
+  register: __backup_host_compared

@@ -1,9 +1,18 @@
 ---
-# Not the module pip: it needs libraries in the system's Python, and keeps an environment whose Python was upgraded.
+- name: Check whether the virtual environment is complete
+  ansible.builtin.shell: >-
+    cd {{ __backup_host_plan.venv }} && test -f complete && test -x bin/ansible-playbook
+    && bin/python -BIc 'import ansible.release, jinja2.nativetypes, nats.js, pip.__main__, yaml.loader'
+  register: __backup_host_venv
+  check_mode: false
+  changed_when: __backup_host_venv.rc != 0
+  failed_when: false
+
+# Not the module pip: it needs libraries in the system's Python.
 - name: Create the virtual environment
-  ansible.builtin.shell:
-    cmd: umask 022 && {{ __backup_host_python.stdout_lines.0 | default('') | quote }} -Im venv --clear {{ __backup_host_paths.venv }}
-    creates: "{{ __backup_host_paths.venv }}/lib/python{{ __backup_host_python.stdout_lines.1 | default('') }}/site-packages/pip-*"
+  ansible.builtin.shell: umask 022 && {{ __backup_host_python.stdout_lines.0 | quote }} -Im venv --clear {{ __backup_host_plan.venv }}
+  changed_when: true
+  when: __backup_host_venv.rc != 0 and not ansible_check_mode
 
 - name: Install the Python libraries
   ansible.builtin.shell: umask 022 && {{ __backup_host_pip_install }}
@@ -23,6 +32,11 @@
   failed_when: false
   when: not ansible_check_mode
 
+- name: Mark the virtual environment as complete
+  ansible.builtin.shell: sync --file-system {{ __backup_host_plan.venv }} && touch {{ __backup_host_plan.venv }}/complete
+  changed_when: true
+  when: __backup_host_venv.rc != 0 and not ansible_check_mode
+
 # Each version has its own directory, so an upgrade neither mixes files nor disturbs a running job.
 - name: Create the directory for this version of the collection
   ansible.builtin.file:
@@ -36,9 +50,3 @@
     dest: "{{ __backup_host_plan.release }}"
   diff: false
   when: not ansible_check_mode
-
-- name: Install the launcher
-  ansible.builtin.template:
-    src: natsops-run.j2
-    dest: "{{ __backup_host_paths.launcher }}"
-    mode: "0755"

@@ -43,10 +43,29 @@
   ansible.builtin.fail:
     msg: >-
       {{ item.variable }} refers to {{ item.path }}, which does not exist on {{ inventory_hostname }}. Create the file,
-      or set its content in backup_host_files, from a vault or with lookup('file', ...). Nothing was changed.
+      or set its content in backup_host_files, from a vault or with lookup('file', inventory_dir ~ '/NAME').
+      Nothing was changed.
   loop: "{{ __backup_host_checked.files | rejectattr('path', 'in', __backup_host_existing + __backup_host_checked.given | list) | list }}"
   loop_control:
     label: "{{ item.path }}"
+
+- name: Compare the files that another instance also uses
+  ansible.builtin.copy:
+    src: "{{ __backup_host_checked.given[item] }}"
+    dest: "{{ item }}"
+    owner: "{{ backup_host_user }}"
+    mode: "0600"
+  loop: "{{ __backup_host_checked.given | select('in', __backup_host_compared.shared) | list }}"
+  register: __backup_host_shared
+  check_mode: true
+  diff: false
+
+- name: Refuse to change the files of another instance
+  ansible.builtin.fail:
+    msg: >-
+      backup_host_files would change the content, owner or mode of {{ item }}, which the instance
+      {{ __backup_host_compared.shared[item] }} uses. Choose another path for this instance. Nothing was changed.
+  loop: "{{ __backup_host_shared.results | select('changed') | map(attribute='item') | list }}"
 
 - name: Find Python
   ansible.builtin.import_tasks: python.yml

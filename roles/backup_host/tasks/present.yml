@@ -5,18 +5,46 @@
 - name: Create the service user and its directories
   ansible.builtin.import_tasks: user.yml
 
-# Before the configuration names it, so that a failed download leaves the jobs as they were.
-- name: Download nats-server
-  ansible.builtin.include_tasks: server.yml
-  when: backup_host_server_url is truthy
+- name: Stage, test and install the new files
+  block:
+    # The lock waits for the trial of a run whose controller was lost.
+    - name: Create an empty staging directory
+      ansible.builtin.shell: >-
+        install -d -m 700 {{ __backup_host_staging }} && flock {{ __backup_host_staging }} find {{ __backup_host_staging }} -mindepth 1 -delete
+      changed_when: false
+      when: not ansible_check_mode
 
-- name: Write the credentials and the configuration
-  ansible.builtin.import_tasks: configure.yml
+    - name: Download nats-server
+      ansible.builtin.include_tasks: server.yml
+      when: backup_host_server_url is truthy
 
-- name: Install the libraries and this collection
-  ansible.builtin.import_tasks: install.yml
+    - name: Stage the credentials, the configuration and the units
+      ansible.builtin.import_tasks: configure.yml
 
-- name: Install the systemd units and start the timers
+    - name: Install the libraries and this collection beside those in use
+      ansible.builtin.import_tasks: install.yml
+
+    - name: Switch to the staged files
+      ansible.builtin.import_tasks: switch.yml
+
+  always:
+    - name: Remove the staging directory
+      ansible.builtin.file:
+        path: "{{ __backup_host_paths.staging }}"
+        state: absent
+      diff: false
+      changed_when: false
+
+- name: Fail if the test failed
+  ansible.builtin.fail:
+    msg: >-
+      The new configuration was not installed, because the first backup failed. The installed jobs and their alerts are
+      unchanged. Fix the cause and run this playbook again. {{ __backup_host_error }}
+  vars:
+    __backup_host_output: "{{ __backup_host_switched.output.splitlines() }}"
+  when: __backup_host_switched.failed | default(false)
+
+- name: Start the timers
   ansible.builtin.import_tasks: units.yml
 
 - name: Take a first backup and start the continuous backups

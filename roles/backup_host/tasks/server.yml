@@ -56,18 +56,18 @@
           register: __backup_host_programs
           failed_when: __backup_host_programs.matched != 1
 
-        - name: Validate and install the nats-server binary
+        - name: Validate and stage the nats-server binary
           ansible.builtin.copy:
             src: "{{ __backup_host_programs.files.0.path }}"
             remote_src: true
-            dest: "{{ __backup_host_paths.server }}/nats-server"
+            dest: "{{ __backup_host_staging ~ __backup_host_server_files.0 | hash('sha256') }}"
             mode: "0755"
             validate: "%s --version"
 
         - name: Record the download source
           ansible.builtin.copy:
             content: "{{ __backup_host_source }}"
-            dest: "{{ __backup_host_paths.server }}/source"
+            dest: "{{ __backup_host_staging ~ __backup_host_server_files.1 | hash('sha256') }}"
             mode: "0600"
 
       always:

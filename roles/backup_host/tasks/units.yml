@@ -1,13 +1,4 @@
 ---
-- name: Write the systemd units
-  ansible.builtin.template:
-    src: natsops.{{ item.kind }}.j2
-    dest: "{{ __backup_host_unit_path }}/{{ item.name }}"
-    mode: "0644"
-  loop: "{{ __backup_host_plan.units }}"
-  loop_control:
-    label: "{{ item.name }}"
-
 - name: Remove obsolete units and reload systemd
   ansible.builtin.import_tasks: remove_units.yml
   vars:

@@ -19,7 +19,7 @@
     system: true
     create_home: false
     group: "{{ backup_host_user if __backup_host_id.rc else omit }}"
-    home: "{{ backup_host_home if __backup_host_id.rc else omit }}"
+    home: "{{ __backup_host_checked.home if __backup_host_id.rc else omit }}"
     shell: "{{ '/usr/sbin/nologin' if __backup_host_id.rc else omit }}"
     groups: "{{ backup_host_groups or omit }}"
     append: "{{ backup_host_groups is truthy }}"
@@ -40,19 +40,6 @@
     dest: "{{ __backup_host_record }}"
     mode: "0600"
 
-- name: Create the job directories
-  ansible.builtin.file:
-    path: "{{ item.path }}"
-    state: directory
-    owner: "{{ item.owner }}"
-    group: "{{ __backup_host_group }}"
-    mode: "{{ item.mode }}"
-  loop:
-    - {path: "{{ backup_host_home }}", owner: "{{ __backup_host_owner }}", mode: u+rwx}
-    - {path: "{{ __backup_host_paths.config }}", owner: root, mode: "0750"}
-  loop_control:
-    label: "{{ item.path }}"
-
 - name: Grant the service user write access to backups, reports and metrics
   ansible.builtin.command:
     argv: [sh, -s, "{{ 'check' if ansible_check_mode else 'apply' }}", "{{ backup_host_user }}", "{{ item.1 }}", "{{ item.0 }}"]
@@ -64,3 +51,16 @@
   register: __backup_host_directories
   check_mode: false
   changed_when: __backup_host_directories.stdout is truthy
+
+# A new backup_host_user must not lock out the installed jobs before the switch. The files are private.
+- name: Create the job directories
+  ansible.builtin.file:
+    path: "{{ item.path }}"
+    state: directory
+    owner: "{{ omit if item.owner == 'root' else item.owner }}"
+    mode: "{{ item.mode }}"
+  loop:
+    - {path: "{{ __backup_host_checked.home }}", owner: "{{ __backup_host_owner }}", mode: u+rwx}
+    - {path: "{{ __backup_host_paths.config }}", owner: root, mode: "0751"}
+  loop_control:
+    label: "{{ item.path }}"
