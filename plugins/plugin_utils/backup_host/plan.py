@@ -64,7 +64,8 @@ def layout(own: Json) -> dict[str, str]:
         "alerts": os.path.join(own["path"], "bin/natsops-stopped.pyz"),
         "staging": os.path.join(own["path"], ".staged"),
         "config": os.path.join(own["config_path"], "jobs"),
-        "work": os.path.join(own["home"], f".jobs-{own['user']}"),
+        # Instances can share the home of their user.
+        "work": os.path.join(own["home"], f".jobs-{own['user']}{own['prefix'].removeprefix('natsops')}"),
     }
 
 
@@ -94,11 +95,17 @@ class Plan:
         self.notices: list[str] = []
         self._files: dict[str, Json] = {}
         self._inventory: Json = {}
+        self._credentials_dir = ""
+        if directory := variables.shared("jetstream_credentials_dir"):
+            self._credentials_dir = needs.absolute("jetstream_credentials_dir", str(directory))
+            self._inventory["jetstream_system"] = variables.shared("jetstream_system") or {}
         self.jobs: dict[str, Json] = {}
         for runbook in (*_TIMERS, "archive"):
             if runbook == "backup" or own["continuous" if runbook == "archive" else f"{runbook}_schedule"]:
                 self._add_job(runbook, has_server=has_server)
-        backup.check_variables(t.cast("backup.Variables", self.jobs["backup"]))
+        # Only a run knows the accounts of a credentials directory.
+        accounts = [] if self._credentials_dir else self.jobs["backup"]["accounts"]
+        backup.check_variables(t.cast("backup.Variables", {**self.jobs["backup"], "accounts": accounts}))
         self.notices += pitfalls(self.jobs)
         # Such a hook may mount the repository or fetch credentials, and check mode does not run it.
         self._has_hooks = False
@@ -109,11 +116,12 @@ class Plan:
         """What the tasks of the role need to know."""
         metrics = (self._inventory.get("jetstream_metrics") or {}).get("dest", "")
         directories = needs.directories(self.jobs, metrics)
-        for path in (*directories, *self._files, *map(os.path.normpath, self._own["files"])):
+        for path in (*directories, self._credentials_dir, *self._files, *map(os.path.normpath, self._own["files"])):
             for managed in self._paths.values():
                 if pathlib.PurePath(path).is_relative_to(managed):
                     raise InputError(f"{path} is in {managed}, which the role replaces. Choose another path.")
         return {
+            "credentials_dir": self._credentials_dir,
             "venv": self._venv,
             "has_hooks": self._has_hooks,
             "units": self._units,
@@ -128,10 +136,11 @@ class Plan:
     def _add_job(self, runbook: str, *, has_server: bool) -> None:
         read, job = self._variables.read_by(runbook), self._variables.effective(runbook)
         environment = self._own["environment"]
-        if runbook == "backup" and not job["accounts"] and not {"NATS_URL", "NATS_CONTEXT"} & set(environment):
+        has_accounts = job.get("accounts") or (self._credentials_dir and job.get("system"))
+        if runbook == "backup" and not has_accounts and not {"NATS_URL", "NATS_CONTEXT"} & set(environment):
             raise InputError(
-                "Scheduled jobs do not inherit your environment. Set jetstream_accounts, or add NATS_URL and the "
-                "credentials to backup_host_environment."
+                "Scheduled jobs do not inherit your environment. Set jetstream_accounts, or jetstream_system and "
+                "jetstream_credentials_dir, or add NATS_URL and the credentials to backup_host_environment."
             )
         if runbook == "assess" and not job["system"]:
             self.notices.append("assess is not scheduled: it requires jetstream_system.")
@@ -158,7 +167,8 @@ class Plan:
             else:
                 self.notices.append(f"{runbook} is not scheduled: backup_host_{runbook}_schedule is empty.")
         for account in dict.fromkeys(map(str, self._own["continuous"] or ())):
-            if known := [one["name"] for one in self.jobs["archive"]["accounts"]]:
+            known = [one["name"] for one in self.jobs["archive"]["accounts"]]
+            if known and not self._credentials_dir:
                 one_of(account, known, "backup_host_continuous")
             name = f"{prefix}-archive@{_file_name(account)}"
             self.contents[f"{name}.yml"] = as_yaml({"archive_account": account})

@@ -74,7 +74,7 @@ class Request:
 
 
 def switch(request: Request) -> dict[str, t.Any]:
-    """Return the `changed` paths, and the `output` of the trial if one was needed. Raises TrialError or OSError."""
+    """Return the `changed` paths, and after a trial its tolerated error as `output`. Raises TrialError, OSError."""
     alerts = request.staged(request.paths["alerts"])
     write_new(alerts, pack_alerts(), mode=0o644)
     _run(sys.executable, "-ISc", "import runpy, sys; runpy.run_path(sys.argv[1])", alerts)
@@ -83,7 +83,8 @@ def switch(request: Request) -> dict[str, t.Any]:
     changed = {path: file for path, file in staged.items() if not os.path.exists(path) or file != _read(path)}
     result: dict[str, t.Any] = {"changed": list(changed)}
     if request.trials and any(not path.endswith(".timer") for path in changed):
-        result["output"] = _trial(request, {path: file for path, file in changed.items() if path not in request.units})
+        output = _trial(request, {path: file for path, file in changed.items() if path not in request.units})
+        result["output"] = _last_error(output.rpartition("PLAY [")[2])  # without the run in check mode
 
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.SIG_IGN)
@@ -95,6 +96,10 @@ def switch(request: Request) -> dict[str, t.Any]:
     if changed and _RUNTIME_UNITS.is_dir():
         subprocess.run(["systemctl", "daemon-reload"], check=False)  # the role repeats it, and reports a failure
     return result
+
+
+def _last_error(output: str) -> str:
+    return next((line for line in reversed(output.splitlines()) if line.startswith("fatal: ")), "")
 
 
 def _read(path: str) -> File:
@@ -214,7 +219,7 @@ def main() -> None:
         try:
             result = switch(request)
         except TrialError as exc:
-            result = {"changed": [], "failed": True, "output": str(exc)}
+            result = {"changed": [], "failed": True, "output": _last_error(str(exc)) or str(exc)}
     json.dump(result, sys.stdout)
 
 

@@ -20,7 +20,6 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import own_variables, refusal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import read_hooks, words_in_task_files
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import SHARED
 
 from .payload import COLLECTION, SOURCE
 
@@ -59,13 +58,17 @@ class Variables:
         readers = [str(default) for name, default in defaults.items() if name not in own]
         readers.append(read_text(_ROLES / "common/tasks/runbook.yml", SOURCE))
         found = {name: self._resolve(name, runbook) for name in own}
-        for name in sorted(set(re.findall(r"\w+", " ".join(readers))).intersection(SHARED)):
+        for name in sorted(set(re.findall(r"\bjetstream_\w+", " ".join(readers)))):
             if self._is_set(name, "common"):
                 found[name] = self._resolve(name, runbook)
             elif name in self._defaults("common"):
                 with contextlib.suppress(InputError):  # undefined without the credentials of AWX
                     found[name] = self._resolve(name, runbook)
         return found
+
+    def shared(self, name: str) -> t.Any:
+        """The value of a shared variable, or None."""
+        return self._resolve(name, "common") if self._is_set(name, "common") else None
 
     def named_in(self, task_file: str) -> Json:
         """The user's variables that a file of tasks names."""

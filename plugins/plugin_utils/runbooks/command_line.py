@@ -108,6 +108,8 @@ def call_of(verb: str, task_vars: t.Mapping[str, t.Any], paths: t.Mapping[str, s
     given = args.get("args")
     playbooks = [_near(str(one)) for one in given] if isinstance(given, (list, tuple)) else []
     own = f"natsops.jetstream.{verb}"
+    # The role backup_host tests a configuration with an internal playbook.
+    playbooks = [one for one in playbooks if not one.endswith("backup_host/files/trial.yml")]
     playbook, *others = [own] if own in playbooks or not playbooks else playbooks
     words: list[str] = []
     if list(args.get("inventory") or ()) != list(constants.DEFAULT_HOST_LIST):

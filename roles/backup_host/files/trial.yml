@@ -17,7 +17,32 @@
       failed_when: __backup_host_login.error | default('permission_denied') != 'permission_denied'
       when: __backup_host_system is truthy
 
-    - name: Take a backup
-      ansible.builtin.import_role:
-        name: natsops.jetstream.backup
-        rolespec_validate: false
+    - name: Require a backup
+      block:
+        - name: Take a backup
+          ansible.builtin.import_role:
+            name: natsops.jetstream.backup
+            rolespec_validate: false
+
+      rescue:
+        # Tenants supply these files, so one of them must not block a change for all.
+        - name: Accept only the failure of some accounts in jetstream_credentials_dir
+          ansible.builtin.fail:
+            msg: "{{ ansible_failed_result.msg }}"
+          vars:
+            __backup_host_rows: "{{ __common_report.content.results | default([]) | selectattr('status', 'eq', 'failed') | list }}"
+            __backup_host_failed: >-
+              {{ __backup_host_rows | selectattr('step', 'eq', 'back up') | map(attribute='object') | map('regex_replace', ' > .*', '') | list }}
+            # A failed account also fails at each destination.
+            __backup_host_other_errors: >-
+              {{ (__backup_backed.results | rejectattr('__backup_into.1', 'in', __backup_host_failed) | list
+                  + __backup_thinned.results | default([]) | rejectattr('__backup_old.1', 'in', __backup_host_failed) | list
+                  + __backup_copied.results | default([]) + __backup_pruned.results | default([]) + __backup_recorded.results)
+                 | selectattr('error', 'defined') | map(attribute='error') | list }}
+          # Check mode cannot judge the copy or the pruning of backups that do not exist yet.
+          when: >-
+            __common_failure is defined
+            or __backup_host_rows is falsy
+            or __backup_host_failed is not subset(__common_plan.discovered.accounts | default([]) | map(attribute='name') | list)
+            or __common_plan.facts.accounts is subset(__backup_host_failed)
+            or (not ansible_check_mode and (__backup_host_failed is falsy or __backup_host_other_errors is truthy))

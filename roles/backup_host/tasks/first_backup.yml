@@ -40,13 +40,31 @@
       loop: "{{ __backup_host_followers }}"
       when: __backup_host_booted and (item in __backup_host_installed_units or not ansible_check_mode)
 
+    - name: Check whether only accounts in jetstream_credentials_dir fail
+      ansible.builtin.command:
+        argv: "{{ ['env', '-i', __backup_host_paths.launcher] + __backup_host_trial }}"
+      register: __backup_host_retried
+      changed_when: true
+      failed_when: false
+      when: __backup_host_backup.rc | default(0) != 0 and __backup_host_plan.credentials_dir is truthy
+
     - name: Fail if the first backup failed
       ansible.builtin.fail:
         msg: >-
           The jobs are installed, but the first backup failed. Fix the cause and run this playbook again. {{ __backup_host_error }}
       vars:
         __backup_host_output: "{{ __backup_host_backup.stdout_lines | default([]) + __backup_host_backup.stderr_lines | default([]) }}"
-      when: __backup_host_backup is not skipped and __backup_host_backup.rc | default(1) != 0
+      when:
+        - __backup_host_backup is not skipped and __backup_host_backup.rc | default(1) != 0
+        # If no account fails outside the unit, the cause may be its sandbox.
+        - __backup_host_retried.rc | default(1) != 0 or __backup_host_retried.stdout is not search('rescued=[1-9]')
+
+    - name: Show the accounts that failed
+      ansible.builtin.debug:
+        msg: The jobs are installed, but SOME ACCOUNTS ARE NOT BACKED UP. {{ __backup_host_error }}
+      vars:
+        __backup_host_output: "{{ (__backup_host_switched.output | default(__backup_host_retried.stdout | default(''))).splitlines() }}"
+      when: __backup_host_error is match('fatal')
 
     - name: Record the successful backup
       ansible.builtin.shell:

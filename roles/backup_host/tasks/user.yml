@@ -34,6 +34,29 @@
     {{ ([__backup_host_paths.launcher, __backup_host_paths.config, __backup_host_paths.work | dirname] + __backup_host_checked.given | list)
        | map('dirname') | unique | list }}
 
+- name: Check whether the service user can read the credentials directory
+  ansible.builtin.command:
+    argv: "{{ (__backup_host_as_user if __backup_host_has_user else []) + ['ls', __backup_host_checked.credentials_dir ~ '/.'] }}"
+    expand_argument_vars: false
+  register: __backup_host_tenants
+  check_mode: false
+  changed_when: false
+  failed_when: false
+  when:
+    - __backup_host_checked.credentials_dir is truthy
+    # Check mode neither adds the user to its groups nor creates the directories of backup_host_files.
+    - >-
+      not ansible_check_mode
+      or not (__backup_host_account is changed or __backup_host_checked.credentials_dir in __backup_host_checked.given | map('dirname'))
+
+- name: Require a readable credentials directory
+  ansible.builtin.fail:
+    msg: >-
+      The user {{ backup_host_user }} cannot read jetstream_credentials_dir on {{ inventory_hostname }}
+      ({{ __backup_host_tenants.stderr }}). The role does not change this directory. Create it, and give the user read
+      access to it and its files, for example through a group in backup_host_groups. No job was changed.
+  when: __backup_host_tenants.rc | default(0) != 0
+
 - name: Record the managed files
   ansible.builtin.copy:
     content: "{{ __backup_host_managed | to_nice_json }}\n"

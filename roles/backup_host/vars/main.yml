@@ -27,7 +27,8 @@ __backup_host_trial:
 __backup_host_switched: "{{ __backup_host_switch.stdout | default('{}') | from_json }}"
 __backup_host_error: "{{ __backup_host_output | select('match', 'fatal: ') | list | last | default(__backup_host_output[-15:] | join(' ')) }}"
 
-# The role removes only the paths in this record, and the units with this header.
+# The role removes only the paths in this record, and the units with this header. Keys and the files in
+# jetstream_credentials_dir are never in it.
 __backup_host_record: "{{ __backup_host_checked.config_path }}/created.json"
 __backup_host_header: >-
   # {{ 'Managed' if __backup_host_checked.instance == 'default' else 'Instance ' ~ __backup_host_checked.instance ~ ', managed' }}
@@ -39,7 +40,8 @@ __backup_host_credentials: >-
   {{ __backup_host_checked.files | rejectattr('is_key') | map(attribute='path') | select('in', __backup_host_checked.given) | list }}
 __backup_host_managed: >-
   {{ (__backup_host_created + __backup_host_paths.values() | list + __backup_host_credentials | difference(__backup_host_existing))
-     | difference(__backup_host_checked.files | selectattr('is_key') | map(attribute='path') | list) | sort }}
+     | difference(__backup_host_checked.files | selectattr('is_key') | map(attribute='path') | list)
+     | reject('match', (__backup_host_checked.credentials_dir or '-') | regex_escape ~ '/') | sort }}
 __backup_host_in_use: >-
   {{ __backup_host_paths.values() | list + __backup_host_checked.given | list + __backup_host_checked.files | map(attribute='path') | list
      + __backup_host_compared.shared | list }}

@@ -54,5 +54,7 @@ def installation(host):
     """The checksums of the default instance's files, except the record of what the role may remove."""
     roots = "/etc/nats /etc/natsops-backup /etc/systemd/system/natsops-{backup,verify}.* /opt/natsops/{bin,venv/bin}"
     return sorted(
-        host.run("bash", "-c", f"find {roots} -type f ! -name created.json -exec sha256sum {{}} +", check=False).stdout.splitlines()
+        host.run(
+            "bash", "-c", f"find {roots} -type f ! -name created.json -exec sha256sum {{}} +", check=False
+        ).stdout.splitlines()
     )
