@@ -337,6 +337,7 @@ def test_locked_jwts_survive_the_deletion_of_a_bucket_that_the_backup_host_canno
         login = s3.login({**policies[0], "Statement": [rule for one in policies for rule in one["Statement"]]})
         copy = {"dest": dest, "store": login, "recipients": [new_key(key)], "lock_days": 1, "keep": {"last": 1}}
         books = runbooks(site, jetstream_copies=[copy])
+        ok(books.run("backup", "--check"))
         ok(books.run("backup"))
         assert ok(books.run("backup")).report["warnings"] == []
         site.push(shop)
