@@ -46,7 +46,8 @@ def pem_text(path: str, needed: t.Literal["CERTIFICATE", "PRIVATE KEY"] = "CERTI
     if _BINARY.match(read_bytes(path, CERTIFICATE)):
         remedy = f"Convert it with `{_TO_PEM[needed]}`, or with `openssl pkcs12` if it is a .pfx or .p12 file"
         raise FileError(errno.EILSEQ, "it is in a binary format, not PEM", path, remedy)
-    reason = f"it contains no complete -----BEGIN {needed}----- block"
+    # With its dashes, the line would be masked as the start of a secret.
+    reason = f"it contains no complete BEGIN {needed} block"
     raise FileError(errno.EILSEQ, reason, path, "Check that it is the correct file and was copied completely")
 
 

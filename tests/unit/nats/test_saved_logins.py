@@ -106,7 +106,7 @@ def test_tls_files_that_cannot_be_used_name_the_cause(tls: TlsFiles, tmp_path: P
     lines = tls.ca.read_bytes().splitlines(keepends=True)
     for option, content, words in (
         ("ca_cert", ssl.PEM_cert_to_DER_cert(tls.ca.read_text()), "ca_cert file .* binary.*openssl x509 -inform der"),
-        ("ca_cert", b"".join(lines[:-1]), r"ca_cert file .*BEGIN CERTIFICATE"),
+        ("ca_cert", b"".join(lines[:-1]), r"ca_cert file .* BEGIN CERTIFICATE block"),
         ("ca_cert", b"".join(lines[:2] + lines[3:]), r"damaged.*Copy"),
         ("client_key", tls.client_cert.read_bytes(), r"client_key file .*BEGIN PRIVATE KEY"),
         ("client_key", tls.server_key.read_bytes(), r"client_key .*not match.*client_cert"),
