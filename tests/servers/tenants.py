@@ -101,6 +101,7 @@ class Deployment:
         if login:
             self.user(tenant, self.file(name))
         if messages:
+            self._load(tenant)
             self._run(tenant.client, lambda nc: nc.jetstream(timeout=30).add_stream(name="ORDERS", **config))
             self.publish(tenant, messages)
         return tenant
@@ -149,6 +150,19 @@ class Deployment:
             node.wipe()
             shutil.rmtree(node.root / "resolver")
         self.servers.start()
+
+    def _load(self, tenant):
+        """Servers load an account on first use, and can reject its JetStream requests meanwhile."""
+        running = [node for node in self.nodes if node.running]
+        for node in running:
+            self._run(tenant.client, lambda nc: nc.flush(), node.url)
+        wait_for(
+            lambda: all(
+                node.monitor(f"/accountz?acc={tenant.id}")["account_detail"]["jetstream_enabled"] for node in running
+            ),
+            20,
+            "JetStream for the account on all servers",
+        )
 
     def _request(self, action, jwt):
         reply = self._run(self.system.client, lambda nc: nc.request(f"$SYS.REQ.CLAIMS.{action}", jwt.encode(), 20))

@@ -20,6 +20,7 @@ from .._base.waiting import retried
 from .connection import Connection
 from .errors import (
     CONSUMER_NOT_FOUND,
+    NOT_ENABLED_FOR_ACCOUNT,
     AnswerLostError,
     ApiError,
     ConnectionLostError,
@@ -58,6 +59,9 @@ _TRANSFERS = ("STREAM.SNAPSHOT.", "STREAM.RESTORE.")
 _ELECTION = 30.0
 # How often the server is asked whose user this is. With busy processors, a leaf node is faster in one of ten times.
 _USER_ASKS = 20
+# In operator mode, each server loads an account on first use. Meanwhile it can reject requests as if the account had no
+# JetStream. That error is believed after this many seconds.
+_ACCOUNT_LOADING = 2.0
 _NOT_READY = (RequestTimeoutError, JetStreamUnavailableError, ApiError)
 
 
@@ -220,6 +224,15 @@ class JetStream:
             self.domain, self._level = str(info.get("domain") or ""), int((info.get("api") or {}).get("level") or 0)
 
     async def _send(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
+        options = self.connection.options
+        return await retried(
+            lambda: self._send_once(subject, request, timeout, what),
+            lambda exc: isinstance(exc, ApiError) and exc.err_code == NOT_ENABLED_FOR_ACCOUNT,
+            _ACCOUNT_LOADING if options.credentials or options.user_jwt else 0,
+            pause=0.2,
+        )
+
+    async def _send_once(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
         payload = b"" if request is None else json.dumps(request).encode()
         again = None
         if _READS.fullmatch(subject):

@@ -399,3 +399,10 @@ async def test_a_stream_that_was_created_again_is_not_deleted_a_second_time(crea
     with contextlib.nullcontext() if deletions == 2 else pytest.raises(AnswerLostError):
         await js.delete_stream("S")
     assert sum(".DELETE." in subject for subject, _body in connection.asked) == deletions
+
+
+async def test_a_request_is_repeated_while_a_server_loads_the_account(tmp_path) -> None:
+    (credentials := tmp_path / "user.creds").write_text("unused")
+    answers = [failure(10039), stream("A")]
+    js, _connection = client(lambda subject, body: answers.pop(0), credentials=str(credentials))
+    assert (await js.call("STREAM.CREATE.A", {"name": "A"}))["config"]["name"] == "A"
