@@ -13,6 +13,7 @@ from ansible import context
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import unit_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.fold import fold
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import (
@@ -89,13 +90,12 @@ class ActionModule(HostsAction):
         result["seconds"] = {name: value for name, value in own.items() if unit_of(name, options.get(name, {}))}
         result["paths"] = {**{name: value for name, value in own.items() if name in _OF_TASKS}, **paths}
         result.update(host_unreachable=self.host_unreachable, to_identify=list(self.to_identify))
-        of_discovery = [one["msg"] for one in found.get("warning_details", ()) if one not in self.overrides]
-        result["unknown"] = [*misplaced, *of_discovery, *unknown.warnings]
+        result["unknown"] = [*misplaced, *unknown.warnings]
         if verb == "archive" and result["unknown"]:  # its report comes an hour later
             result["warnings"] = [*result.get("warnings", ()), *result["unknown"]]
-        result["overrides"] = self.overrides
-        if plan["act"] and self.overrides:  # the report comes after the changes
-            result["warnings"] = [*result.get("warnings", ()), *fold(self.overrides)]
+        result["login_warnings"] = details((*self.overrides, *found.get("warning_details", ())))
+        if plan["act"] and result["login_warnings"]:  # the report comes after the changes
+            result["warnings"] = [*result.get("warnings", ()), *fold(result["login_warnings"])]
         # With -v, Ansible would print everything that was seen.
         result.update(plan, changed=False, started_at=started, run=uuid.uuid4().hex, _ansible_verbose_override=True)
         return result

@@ -59,7 +59,7 @@ class ActionModule(RunbookAction):
         own = credentials_dir.extend(self.own(task_vars, plan["paths"]), plain(plan.get("discovered") or {}))
         report, stats, files = self._conclude(plan, own, task_vars)
         add_warnings(report, plain(plan["unknown"]), first=True)
-        lead_with(report, [*plain(plan.get("overrides") or []), *self.overrides])
+        lead_with(report, [*plain(plan.get("login_warnings") or []), *self.overrides])
         job = task_vars.get("common_job")
         if job == "approved" and not check:
             failures.refuse_unconfirmed(report, plan["decision"])

@@ -40,7 +40,7 @@ NEED_ROOM = (":open", ":write", ":mkdir", ":link", ":symlink")
 #: Seconds. Longer than servers wait for a transfer, than copies wait for a prune, and than the scenes' lock lasts.
 STOPPED = 35
 #: The note about the last copy; and the new form of a small file, which a later run removes when it is an hour old.
-STAYS = re.compile(r"/\.copied-|\.natsops-new-")
+STAYS = re.compile(r"/\.copied-|\.natsops-new-|/\.cluster$")
 
 
 class Case(NamedTuple):

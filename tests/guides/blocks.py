@@ -14,6 +14,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 FENCE = re.compile(r"^( *)```(\w*)\n(.*?)^\1```$", re.MULTILINE | re.DOTALL)
+HERE_DOCUMENT = re.compile(r"<<END\n(.*?)^END$", re.MULTILINE | re.DOTALL)
 
 
 @dataclass(frozen=True)
@@ -31,7 +32,7 @@ class Block:
     @property
     def commands(self) -> list[list[str]]:
         """The words of each command, comments left out; one line of a block is one command."""
-        whole = self.text.replace("\\\n", " ")
+        whole = HERE_DOCUMENT.sub("", self.text).replace("\\\n", " ")
         lines = [shlex.split(line, comments=True) for line in whole.splitlines()]
         return [words for words in lines if words]
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
+import os
 import random
 import re
 import shutil
@@ -53,6 +54,7 @@ class Life:
         self._seed, self._report = seed, report
         chance = self._chance("setup")
         live, target = (stack.enter_context(Server(Options())) for _server in range(2))
+        os.environ["NATS_URL"] = live.url  # a task without a login must not try the default address
         self._application = stack.enter_context(contextlib.closing(Application(live, self._chance("work"), report.log)))
         self._target = stack.enter_context(contextlib.closing(Client(target)))
         self._host = Host(home, report, plant, metadata_key=chance.random() < 0.5)

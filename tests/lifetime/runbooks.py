@@ -55,7 +55,7 @@ def role_file(role: str, name: str) -> Any:
 def _jinja() -> jinja2.Environment:
     jinja = jinja2.Environment(undefined=jinja2.ChainableUndefined)
     own = {_COLLECTION + name: one for name, one in _plugin("filter.runbooks").FilterModule().filters().items()}
-    jinja.filters = {**FilterModule().filters(), **jinja.filters, **own, "product": itertools.product}
+    jinja.filters = {**FilterModule().filters(), **jinja.filters, **own, "product": itertools.product, "zip": zip}
     jinja.tests = {**TestModule().tests(), **jinja.tests}
     return jinja
 
@@ -84,11 +84,12 @@ def _render(value: Any, templates: dict[str, Any], facts: dict[str, Any]) -> Any
 
 def _run_task(task: dict[str, Any], facts: dict[str, Any], run_module: RunModule) -> Result:
     (module,) = task.keys() - _KEYWORDS
-    templates = task.get("vars", {})
+    templates, when = task.get("vars", {}), task.get("when", [])
+    conditions = when if isinstance(when, list) else [when]
 
     def once(item: dict[str, Any]) -> Result:
         known = {**facts, **item}
-        if not _render(f"{{{{ {task.get('when', True)} }}}}", templates, known):
+        if not all(_render(f"{{{{ {one} }}}}", templates, known) for one in conditions):
             return {"skipped": True, **item}
         login = _render(task.get("module_defaults", {}), templates, known).get(f"group/{_COLLECTION}jetstream", {})
         result = run_module(module.removeprefix(_COLLECTION), {**login, **_render(task[module], templates, known)})
@@ -124,6 +125,7 @@ def run(role: str, inventory: dict[str, Any], run_module: RunModule, *, check_mo
     plan = engine.plan(role, own, ask, check_mode=check_mode)
     steps = hooks.steps(role, [], engine.needless_parts(role, plan)) if plan["act"] else []
     facts["__common_plan"] = {**plan, "steps": steps, "paths": own, "seconds": own}
+    facts["common_accounts"] = facts.get(f"{role}_accounts") or []
     failure = ""
     for task in (task for step in steps for task in role_file(role, f"tasks/{step}")):
         result = facts[task.get("register", "_")] = _run_task(task, facts, ask)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import random
 import re
 import subprocess
@@ -75,7 +76,9 @@ class Site:
     """A server, and a backup host with an encrypted store. Its backups have only a metadata key."""
 
     def __init__(self, home: Path, report: Report, stack: contextlib.ExitStack, *, local: bool = False) -> None:
-        self.live = stack.enter_context(contextlib.closing(Publisher(stack.enter_context(Server(Options())))))
+        server = stack.enter_context(Server(Options()))
+        os.environ["NATS_URL"] = server.url  # a task without a login must not try the default address
+        self.live = stack.enter_context(contextlib.closing(Publisher(server)))
         self.host, self.store = Host(home, report, "", metadata_key=True), Directory(home / "store", "file://")
         self.host.add_key()
         self._storages: list[Any] = [Directory(home / "backups"), self.store] if local else [self.store]

@@ -37,7 +37,7 @@ PROGRAMS = {
         "echo",
         "sudo",
     ),
-    *("ansible", "mkdir", "rm", "ssh", "test"),
+    *("ansible", "cat", "cd", "cp", "mkdir", "rm", "ssh", "test"),
 }
 
 
@@ -62,8 +62,9 @@ def test_commands_within_sentences_and_tables_are_right() -> None:
 def test_variables_exist() -> None:
     roles = [path.name for path in (ROOT / "roles").iterdir() if path.name != "common"]
     known = playbooks.shared().union(*(playbooks.options(role) for role in roles))
-    for block in blocks.blocks("yaml"):
-        content = yaml.safe_load(block.text)
+    written = [(one, text) for one in SCRIPTS for text in blocks.HERE_DOCUMENT.findall(one.text)]
+    for block, text in (*((one, one.text) for one in blocks.blocks("yaml")), *written):
+        content = yaml.safe_load(text)
         # An inventory plugin has options, and a declared account has fields. Both refuse wrong ones themselves.
         if isinstance(content, dict) and not {"plugin", "streams"} & content.keys():
             named = content["all"].get("vars", {}) if "all" in content else content

@@ -101,7 +101,9 @@ def _discover(context: Context) -> Outcome:
         warnings.append(Note("not_compared", text, cause="account_records"))
     shared = {key: getattr(system, key) for key in INHERITED if getattr(system, key) is not None}
     shared["servers"] = list(system.servers)
-    named = dict(zip(tenants.name_accounts(files, listed, tenants.layout(sets, [*files, *listed])), files))
+    directories = tenants.layout(sets, [*files, *listed])
+    named = dict(zip(tenants.name_accounts(files, listed, directories), files))
+    warnings += tenants.matched_by_name(named, directories)
     values = {
         "accounts": [{**shared, "name": name, "credentials": one.path} for name, one in named.items()],
         "aliases": {

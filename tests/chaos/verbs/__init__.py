@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import partial
 
 from chaos.scenes import Scene, Stage
-from chaos.verbs import backups, clusters, files, sites, stores, streams
+from chaos.verbs import accounts, backups, clusters, files, sites, stores, streams
 
 VERBS: dict[str, Callable[[Stage], Scene]] = {
     "backup": partial(backups.backup, sets=True),
@@ -64,6 +64,9 @@ VERBS: dict[str, Callable[[Stage], Scene]] = {
     "runbook_files": files.runbook_files,
     "wipe_store": stores.wipe,
     "copy_store": stores.copy,
+    "save_jwts": accounts.save,
+    "prune_jwts": accounts.prune,
+    "push_jwts": accounts.push,
 }
 #: The first release line that can do a verb.
 #: On 2.10, the recreated stream of `recover_unheld` has another time of creation.

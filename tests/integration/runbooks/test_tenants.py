@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import datetime
 import json
 import shutil
@@ -13,6 +14,9 @@ import subprocess
 import time
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect import connect
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from nats.js.api import Placement
 
 from integration.runbook import Runbooks
@@ -405,3 +409,34 @@ def test_a_departed_tenant_is_no_loss_but_a_missing_file_is(site):
     site.user(late, site.file("late"))
     ok(books.run("cluster_loss", **CONFIRM))
     assert (site.messages(late), site.stored(gone)) == (late.sent, [None])
+
+
+def test_accounts_work_from_the_first_request_after_their_push(make_cluster, tmp_path):
+    """On a busy machine, the servers reject about one in twenty of these requests while they load the account."""
+    site = Deployment(make_cluster(auth="jwt", start=False), tmp_path)
+
+    async def create(tenant):
+        connection = await connect(make_options({"servers": site.servers.urls, "credentials": str(tenant.client)}))
+        try:
+            api = JetStream(connection)
+            await api.start()
+            await api.call("STREAM.CREATE.ORDERS", {"name": "ORDERS", "storage": "memory"})
+        finally:
+            await connection.close()
+
+    for number in range(300):
+        tenant = site.add(f"team{number}", 0)
+        asyncio.run(create(tenant))
+        assert site.messages(tenant) == []
+
+
+def test_a_new_deployment_is_restored_by_name_and_told_how_to_resume_backups(site, books):
+    old = site.add("shop")
+    ok(books.run("backup"))
+    site.delete(old)
+    new = site.add("shop", 0)
+    assert warned(ok(books.run("restore", restore_account="shop")), "account_id") == ["shop"]
+    assert site.messages(new) == old.sent
+    assert "rename the file" in failed(books.run("backup")).output
+    site.file("shop").rename(site.file("shop-2"))
+    assert ok(books.run("backup")).report["warnings"] == []

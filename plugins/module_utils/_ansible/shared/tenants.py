@@ -141,3 +141,19 @@ def name_accounts(files: t.Sequence[Login], listed: t.Sequence[Login], directori
             names[index] = distinct if one.name in taken or directories.is_foreign(one.name, one.account) else one.name
             taken.add(names[index])
     return names
+
+
+def matched_by_name(named: t.Mapping[str, Login], directories: Directories) -> list[Note]:
+    """Warnings for a deployment with all new IDs. Its backups are refused, because it may be another cluster."""
+    return [
+        Note(
+            "cluster_differs",
+            f"{one.path} is for account {one.account}, but the backups of {name} are from {owner}. No account ID "
+            "matches this repository, so restores go by name. For new backups, use another repository, or rename the "
+            "file.",
+            cause="account_id",
+            account=name,
+        )
+        for name, one in named.items()
+        if one.account and (owner := directories.owners.get(name, one.account)) != one.account
+    ]

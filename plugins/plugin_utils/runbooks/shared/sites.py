@@ -9,6 +9,7 @@ from __future__ import annotations
 import glob
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.account_directories import Directories
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, sequences
@@ -130,10 +131,10 @@ def safety_options(ask: Ask, own: DemotionVariables, facts: SiteFacts) -> Json:
         facts["fallbacks"] = [f"The repository is unavailable, so safety backups stay on this host. {remedy} {why}"]
         return {"safety_path": None}
     # The directory can have any name, and the one with the account's name can belong to another account.
-    sets = sorted(stored.get("sets") or (), key=age_of)
-    known = (one["path"].split("/")[-2] for one in sets if one.get("account_id") == facts["account_id"])
+    sets = sorted((one for one in stored.get("sets") or () if one.get("newest")), key=age_of, reverse=True)
+    owners = {one["path"].split("/")[-2]: str(one.get("account_id")) for one in sets}
     unused = facts["account_id"] if facts["account"] in directory_ids(stored) else facts["account"]
-    name = next(known, account_directory_name(unused or "$G"))
+    name = Directories(owners, {}, {}).of(facts["account_id"]) or account_directory_name(unused or "$G")
     facts["safety_repository"] = f"{own['repository'].rstrip('/')}/{name}"
     return {"repository": facts["safety_repository"], **store_options(own)}
 
