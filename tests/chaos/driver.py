@@ -105,7 +105,5 @@ def require_clear(result: Result | None, *, quotes: bool = False) -> None:
     if result and result.get("failed"):
         word, text = result.get("error"), result["msg"]
         assert word != "unexpected", f"unclear error: {text} {str(result.get('exception'))[-600:]}"
-        pages = ("docs/errors.md", "plugins/modules/jetstream_backup_info.py")
-        documented = "".join((CHECKOUT / page).read_text(encoding="utf-8") for page in pages)
-        assert f"`{word}`" in documented or f"V({word}) - " in documented, f"no such word: {word}"
+        assert f"`{word}`" in (CHECKOUT / "docs/errors.md").read_text(encoding="utf-8"), f"no such word: {word}"
         assert quotes or not re.search(r"Traceback|\[Errno|\bNone\b|[a-z]Error\b", text), f"unclear error: {text}"

@@ -170,7 +170,7 @@ class JetStream:
             nonlocal sent
             await self.resume()
             sent += 1
-            return await self._send(subject, request, timeout, what)
+            return await self._send_when_loaded(subject, request, timeout, what)
 
         purges_to = subject.startswith("STREAM.PURGE.") and "seq" in (request or {})
         try:
@@ -223,16 +223,16 @@ class JetStream:
         if info:
             self.domain, self._level = str(info.get("domain") or ""), int((info.get("api") or {}).get("level") or 0)
 
-    async def _send(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
+    async def _send_when_loaded(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
         options = self.connection.options
         return await retried(
-            lambda: self._send_once(subject, request, timeout, what),
+            lambda: self._send(subject, request, timeout, what),
             lambda exc: isinstance(exc, ApiError) and exc.err_code == NOT_ENABLED_FOR_ACCOUNT,
             _ACCOUNT_LOADING if options.credentials or options.user_jwt else 0,
             pause=0.2,
         )
 
-    async def _send_once(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
+    async def _send(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
         payload = b"" if request is None else json.dumps(request).encode()
         again = None
         if _READS.fullmatch(subject):
