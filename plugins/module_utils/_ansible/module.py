@@ -320,7 +320,7 @@ def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) ->
 
 def _with_servers(message: str) -> str:
     """The message with the servers that the module has used, unless it names one."""
-    servers = list(dict.fromkeys(connected.values()))
+    servers = sorted(set(connected.values()))
     if not servers or any(one in message for one in servers):
         return message
     where = f"Connected to {listing(servers, 3)}."

@@ -249,7 +249,8 @@ async def _reach(options: Options, servers: t.Sequence[str], patience: float, do
                         text = f"Cannot authenticate to {without_secrets(server)}: {trouble.cause}. {trouble.remedy}."
                         raise AuthenticationError(text) from exc
                 else:
-                    connected[tuple(options.servers)] = without_secrets(server)
+                    if patience:  # otherwise it is a probe, and the server has no part in the work
+                        connected[tuple(options.servers)] = without_secrets(server)
                     return client
             servers = [server for server in servers if said[server].away and not last]
             await asyncio.sleep(_PAUSE if servers else 0)

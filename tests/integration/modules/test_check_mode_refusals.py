@@ -660,6 +660,8 @@ def test_cluster_that_lost_a_server(make_cluster: MakeCluster, tmp_path: Path) -
         for check in (True, False)
     ]
     assert said(refused[0]) == said(refused[1])
+    # The module also probes all addresses at once, in case the network is partitioned.
+    assert [url for url in cluster.urls if url in refused[0]["msg"]] == cluster.urls[:1]
     assert refused[1]["error"] == "data_loss"
     held = both("account_hold", "app", path=path)
     assert {one["stream"]: one["status"] for one in held["streams"]} == {"ONE": "held"}
