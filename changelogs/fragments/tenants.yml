@@ -18,3 +18,6 @@ bugfixes:
   - >-
     cluster_loss role - an account with unusable credentials, no usable backup or an impossible placement no longer blocks
     the others. The plan lists it, and the run fails after it has restored the rest.
+  - >-
+    cluster_loss and restore roles - an account is restored after those that it mirrors or sources from. The run waited a
+    minute for such an origin, and then reported it as unreachable.

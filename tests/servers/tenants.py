@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import nats
+from nats.js.api import ExternalStream, StreamSource
 
 from . import credentials
 from .server import wait_for
@@ -31,6 +32,8 @@ class Tenant:
     limits: dict
     signing_key: credentials.Key = field(default_factory=lambda: credentials.make_key("account"))
     revocations: dict = field(default_factory=dict)
+    #: Further claims of the account, such as its exports.
+    claims: dict = field(default_factory=dict)
     sent: list = field(default_factory=list)
     client: Path | None = None
     jwt: str = ""
@@ -62,7 +65,7 @@ class Deployment:
 
     def sign(self, tenant, issuer=None, **times):
         claims = {"type": "account", "limits": tenant.limits, "signing_keys": [tenant.signing_key.public]}
-        claims["revocations"] = tenant.revocations
+        claims |= {"revocations": tenant.revocations, **tenant.claims}
         issuer = issuer or self.servers.setup.operator
         tenant.jwt = credentials.encode_jwt(issuer, tenant.id, tenant.name, claims, iat=next(self._clock), **times)
         return tenant.jwt
@@ -104,6 +107,23 @@ class Deployment:
             self._load(tenant)
             self._run(tenant.client, lambda nc: nc.jetstream(timeout=30).add_stream(name="ORDERS", **config))
             self.publish(tenant, messages)
+        return tenant
+
+    def add_sourcing(self, name, origin):
+        """A tenant whose stream ORDERS sources that of another account."""
+        shared = {"$JS.API.CONSUMER.>": "service", "$JS.FC.>": "service", "deliver.>": "stream"}
+        exports = [{"subject": subject, "type": kind} for subject, kind in shared.items()]
+        imports = [{**one, "account": origin.id} for one in exports]
+        imports[0]["local_subject"] = "origin.CONSUMER.>"
+        origin.claims["exports"] = exports
+        self.push(origin)
+        tenant = self.add(name, 0)
+        tenant.claims["imports"], tenant.sent = imports, origin.sent
+        self.push(tenant)
+        source = StreamSource("ORDERS", external=ExternalStream("origin", "deliver"))
+        self._load(tenant)
+        self._run(tenant.client, lambda nc: nc.jetstream(timeout=30).add_stream(name="ORDERS", sources=[source]))
+        wait_for(lambda: self.messages(tenant) == origin.sent, 30, "the sourced messages")
         return tenant
 
     def file(self, name):

@@ -18,6 +18,7 @@ from .._nats.logins import shown
 from .._nats.resolver import Resolver
 from .._repository.account_records import AccountRecords
 from .._store.place import LOST, StoreError
+from .order import in_levels
 
 ALL = "*"
 
@@ -97,7 +98,7 @@ async def compare(
     present = {*resolver.accounts, *(account for account, copies in live.items() if any(copies))}
     automatic = stored.current if present <= {resolver.system_account} and not stored.unreadable else frozenset()
     found = []
-    for jwt in _in_order([stored.jwts[account] for account in live], resolver.system_account):
+    for jwt in _in_order({account: stored.jwts[account] for account in live}, resolver.system_account):
         copies = live[jwt.subject]
         others = [one for one in copies if one != jwt]
         if (copies and not others) or any(one.revision >= jwt.revision for one in others if one):
@@ -121,12 +122,10 @@ def _problem(jwt: Claims, resolver: Resolver, responses: int) -> str:
     return ""
 
 
-def _in_order(jwts: t.Iterable[Claims], system_account: str) -> t.Iterator[Claims]:
+def _in_order(jwts: t.Mapping[str, Claims], system_account: str) -> t.Iterator[Claims]:
     """Exporters before importers, because applications reconnect at once, and an early import stays broken."""
-    waiting = {one.subject: one for one in jwts}
-    if system_account in waiting:
-        yield waiting.pop(system_account)
-    while waiting:
-        ready = [one for one in waiting.values() if waiting.keys().isdisjoint(one.exporters)]
-        for one in sorted(ready or waiting.values(), key=lambda one: one.name):
-            yield waiting.pop(one.subject)
+    needs = {
+        one.subject: () if one.subject == system_account else {system_account, *one.exporters} for one in jwts.values()
+    }
+    for level in in_levels(needs):
+        yield from sorted((jwts[account] for account in level), key=lambda one: one.name)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Decides in which order the streams of an account are restored. Pure functions."""
+"""Decides in which order accounts, and the streams of an account, are restored. Pure functions."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from .._repository.results import RestoreResult
-from .origins.sources import origins
+from .origins.sources import entries, is_local, origins
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,6 +29,29 @@ def restore_order(members: t.Sequence[Member]) -> list[list[Member]]:
     by_name = {member.name: member for member in members}
     levels = in_levels({member.name: origins(dict(member.config)) for member in members})
     return [[by_name[name] for name in level] for level in levels]
+
+
+def account_levels(configs: t.Mapping[str, t.Sequence[t.Mapping[str, t.Any]]]) -> dict[str, int]:
+    """The level of each account, from its stream configurations. An account copies only from lower levels.
+
+    A configuration does not name the account of an external origin, so every stream with that name counts.
+    """
+    owners: dict[str, set[str]] = {}
+    interest, wanted = set[str](), {account: set[str]() for account in configs}
+    for account, config in ((account, one) for account, own in configs.items() for one in own):
+        name = str(config.get("name"))
+        external = {str(one.get("name")) for one in entries(config) if not is_local(one, "")}
+        wanted[account] |= external
+        if name not in external:
+            owners.setdefault(name, set()).add(account)
+        if config.get("retention") == "interest":
+            interest.add(name)
+    needs = {
+        # An interest stream soon drops the messages for a copy that is missing, so such a copy is never postponed.
+        account: {one for name in names for one in owners.get(name, ())} if names.isdisjoint(interest) else set()
+        for account, names in wanted.items()
+    }
+    return {account: number for number, level in enumerate(in_levels(needs)) for account in level}
 
 
 def in_levels(needs: t.Mapping[str, t.Collection[str]]) -> list[list[str]]:

@@ -20,6 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options im
 from nats.js.api import Placement
 
 from integration.runbook import Runbooks
+from servers import wait_for
 from servers.ansible import run_module
 from servers.binaries import age
 from servers.credentials import make_key
@@ -189,6 +190,18 @@ def test_a_damaged_repository_or_a_placement_blocks_only_its_tenant(make_server,
     site.rebuild()
     assert sorted(planned(failed(books.run("cluster_loss", **CONFIRM)), "skip")) == ["damaged", "tagged"]
     assert site.messages(good) == good.sent
+
+
+def test_an_origin_is_restored_before_the_account_that_sources_it(site, books):
+    shop = site.add("shop")
+    analytics = site.add_sourcing("analytics", shop)
+    ok(books.run("backup"))
+    site.rebuild()
+    ran = ok(books.run("cluster_loss", **CONFIRM))
+    assert list(planned(ran, "push JWT")) == ["shop", "analytics"]
+    assert [one["code"] for one in ran.report["warning_details"]] == ["configuration_changed"]
+    site.publish(shop, 2)
+    wait_for(lambda: site.messages(analytics) == shop.sent, 30, "each message once in the sourcing stream")
 
 
 def test_files_follow_their_account_through_renames(site, books):

@@ -16,7 +16,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.stream_sha
     wrong_in_state,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import source_key
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.order import Member, restore_order
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.order import (
+    Member,
+    account_levels,
+    restore_order,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.origins.sources import (
     origins,
     same_but_starts,
@@ -296,6 +300,21 @@ def test_order() -> None:
     assert levels() == []
     mirror = restore_order([Member("M", "", {"mirror": {"name": "O"}}), Member("O", "", {})])
     assert [[member.name for member in level] for level in mirror] == [["O"], ["M"]]
+
+
+def test_accounts_follow_their_external_origins_except_an_interest_stream():
+    def copy(name, origin):
+        return {"name": name, "mirror": {"name": origin, "external": {"api": "imported"}}}
+
+    configs = {
+        "archive": [copy("OLD", "ALL")],
+        "eu": [copy("ORDERS", "ORDERS"), copy("ALL", "ORDERS")],
+        "us": [copy("ORDERS", "ORDERS")],
+        "local": [{"name": "COPY", "mirror": {"name": "ORDERS"}}],
+        "worker": [copy("A", "ORDERS"), copy("B", "JOBS")],
+        "shop": [{"name": "ORDERS"}, {"name": "JOBS", "retention": "interest"}],
+    }
+    assert account_levels(configs) == {"local": 0, "worker": 0, "shop": 0, "eu": 1, "us": 1, "archive": 2}
 
 
 def test_order_breaks_circles() -> None:

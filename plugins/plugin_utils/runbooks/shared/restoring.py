@@ -236,7 +236,7 @@ def preview(
     previews: list[RestoreRun] = []
     restores: list[RestoreCall] = []
     backups = backups_of(facts, variable=f"{own['verb']}_streams")
-    for source in decide(facts)["sources"]:
+    for source in _origins_first(decide(facts)["sources"], backups):
         variables, info = chosen[source["account"]]
         call = _call(source, variables, options, info)
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
@@ -253,6 +253,20 @@ def preview(
         restores.append({"into": source["into"], **_as_planned(call, result)})
     facts["previews"] = previews
     return {**decide(facts), "sources": [run["source"] for run in previews], "restores": restores}
+
+
+def _origins_first(sources: list[Source], backups: t.Iterable[SourceBackup]) -> list[Source]:
+    """The restore of a mirror or a sourcing stream waits for its origin, which can be in another account."""
+    if len(sources) < 2:
+        return sources
+    # Ansible would compile much of the repository package in every run of every runbook.
+    from ansible_collections.natsops.jetstream.plugins.module_utils._restore import order  # noqa: PLC0415
+
+    configs: dict[str, list[Json]] = {one["account"]: [] for one in sources}
+    for one in backups:
+        configs[one["account"]].append(one.get("config") or {})
+    levels = order.account_levels(configs)
+    return sorted(sources, key=lambda one: levels[one["account"]])
 
 
 def is_explicit(request: RestoreVariables | RestoreFacts) -> bool:
