@@ -127,6 +127,7 @@ def test_a_resolver_in_use_gets_jwts_only_on_request_and_keeps_newer_ones(site):
     ran = failed(books.run("cluster_loss", **CONFIRM))
     assert ran.names("second", "cluster_loss_push_accounts")
     assert sorted(warned(ran, "account_jwt")) == ["SYS", "second"]
+    assert f"second ({second.id})" in ran.output  # the printed command has only IDs
     assert (site.messages(first), site.stored(second)) == (first.sent, [None])
     failed(books.run("backup"))  # it sees neither `second` nor the revocation of `admin`
 
