@@ -108,6 +108,8 @@ def test_every_kind_of_warning_is_documented_and_used() -> None:
 def test_every_problem_is_documented_with_its_meaning() -> None:
     lines = yaml.safe_load(jetstream_backup_info.RETURN)["backups"]["contains"]["problems"]["description"]
     assert lines[1:] == [f"V({name}) - {meaning}" for name, meaning in sorted(MEANINGS.items())]
+    listed = DOCUMENT.partition("## Backup problems")[2].partition("\n## ")[0].strip().rpartition("\n\n")[2]
+    assert re.findall(r"`(\w+)`", listed) == sorted(MEANINGS)
 
 
 def test_every_problem_of_a_repository_is_documented() -> None:

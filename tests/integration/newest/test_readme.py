@@ -21,4 +21,4 @@ def test_the_quick_start_works_with_the_newest_releases(tmp_path: Path, scratch:
     printed = quick_start(tmp_path, scratch, CORE.pythons[-1], "")
     installed = dict(re.findall(r"^(ansible-core|nats-py) +(\d+\.\d+)", printed, re.MULTILINE))
     tested = {"ansible-core": cores.OLDEST_AND_NEWEST[1], "nats-py": cores.NATS_PY[-1]}
-    assert installed == tested, "The README works, but docs/development.md says how to add the new release."
+    assert installed == tested, "The README works, but CONTRIBUTING.md says how to add the new release."
