@@ -15,11 +15,17 @@
     - name: Download and unpack nats-server
       when: __backup_host_server_source.stdout != __backup_host_source and not ansible_check_mode
       block:
-        - name: Create the directory for the download
+        - name: Create the directories for the download
           ansible.builtin.file:
-            path: "{{ __backup_host_download }}"
+            path: "{{ item.path }}"
             state: directory
-            mode: "0755"
+            mode: "{{ item.mode }}"
+          loop:
+            - {path: "{{ __backup_host_download }}", mode: "0755"}
+            # With pipelining, get_url would create this and print a warning.
+            - {path: ~/.ansible/tmp, mode: "0700"}
+          loop_control:
+            label: "{{ item.path }}"
 
         - name: Download nats-server and verify its checksum
           ansible.builtin.get_url:
