@@ -262,7 +262,7 @@ def _origins_first(sources: list[Source], backups: t.Iterable[SourceBackup]) -> 
     # Ansible would compile much of the repository package in every run of every runbook.
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore import order  # noqa: PLC0415
 
-    configs: dict[str, list[Json]] = {one["account"]: [] for one in sources}
+    configs: dict[str, list[t.Mapping[str, t.Any]]] = {one["account"]: [] for one in sources}
     for one in backups:
         configs[one["account"]].append(one.get("config") or {})
     levels = order.account_levels(configs)
