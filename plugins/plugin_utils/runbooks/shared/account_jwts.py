@@ -63,7 +63,9 @@ def steps(found: Accounts) -> list[Step]:
 def warnings(found: Accounts) -> Warnings:
     """What a push cannot restore, and the accounts that get none."""
     notes = [
-        Note("cluster_differs", f"{one['name']} ({one['id']}): {explain(one)}", cause="account_jwt", account=one["name"])
+        Note(
+            "cluster_differs", f"{one['name']} ({one['id']}): {explain(one)}", cause="account_jwt", account=one["name"]
+        )
         for one in not_pushed(found)
     ]
     if to_push(found):
