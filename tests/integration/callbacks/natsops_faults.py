@@ -52,7 +52,8 @@ def execute(self, module_name=None, module_args=None, tmp=None, task_vars=None, 
     if fault == "rejected":
         return _execute(self, module_name, {**args, "no_such_option": 1}, tmp, task_vars, **more)
     # Modules that do not connect need no nats-py, so they lose a part of Python instead.
-    python = PLACE / (f"{fault}_offline" if fault == "library" and "servers" not in args else fault)
+    connects = "servers" in args and args.get("operation") not in ("discover", "plan")
+    python = PLACE / (f"{fault}_offline" if fault == "library" and not connects else fault)
     return _execute(self, module_name, args, tmp, {**task_vars, "ansible_python_interpreter": str(python)}, **more)
 
 

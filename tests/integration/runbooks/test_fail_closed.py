@@ -21,10 +21,12 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.engine 
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from integration.runbooks.test_role_quorum_loss import back_up, stocked
+from integration.runbooks.test_tenants import runbooks as tenant_runbooks
 from servers import oracle
 from servers.receivers import Webhook, receiver
 from servers.samples import make_streams
 from servers.sites import Sites
+from servers.tenants import Deployment
 from tools import checkout
 
 #: What the closing message must say of each fault.
@@ -57,6 +59,7 @@ def play(runbooks, place, verb, hosts, variables):
     """Run a playbook on these hosts. Returns its output, and the last message of each host; None if it succeeded."""
     inventory = place / "hosts.ini"
     inventory.write_text("".join(f"{host} ansible_connection=local\n" for host in hosts))
+    before = dict(runbooks.environment)
     runbooks.environment.update(
         NATSOPS_FAULTS=str(place),
         ANSIBLE_CALLBACK_PLUGINS=str(Path(__file__).parents[1] / "callbacks"),
@@ -65,7 +68,7 @@ def play(runbooks, place, verb, hosts, variables):
     )
     own = {**variables, "natsops_hosts": "all", "natsops_pack_modules": True}
     output, _none = runbooks.start(verb, "-i", str(inventory), "-f", "2", **own).communicate()
-    runbooks.environment.clear()
+    runbooks.environment = before
     return output, json.loads((place / "ends.json").read_text())
 
 
@@ -111,6 +114,13 @@ def one_server(stage, **shared):
         done = kit.run("account_backup", server, account.lower(), path=str(runbooks.repository / account), sets=True)
         assert done["changed"], done
     return server, runbooks
+
+
+def one_tenant(stage):
+    """A server in operator mode, and a credentials directory."""
+    site = Deployment(stage.make_server(auth="jwt", start=False), stage.home / "platform")
+    site.add("shop")
+    return site, tenant_runbooks(site)
 
 
 def damaged_cluster(stage, size, version="2.15.3"):
@@ -162,6 +172,7 @@ def backup(stage):
             ],
         },
     )
+    yield one_tenant(stage)[1], {"backup_keep": {"last": 1}}
 
 
 def cluster_loss(stage):
@@ -170,6 +181,10 @@ def cluster_loss(stage):
     planned = runbooks.run("cluster_loss")
     assert planned.report["outcome"] == "planned", planned.output
     yield runbooks, {"cluster_loss_confirm": planned.report["next"][0].rpartition("=")[2]}
+    site, runbooks = one_tenant(stage)
+    assert runbooks.run("backup").code == 0
+    site.rebuild()
+    yield runbooks, {"cluster_loss_confirm": site.servers.name}
 
 
 def drill(stage):
@@ -268,6 +283,9 @@ def state(stage):
 
 def verify(stage):
     yield one_server(stage)[1], {}
+    _site, runbooks = one_tenant(stage)
+    assert runbooks.run("backup").code == 0
+    yield runbooks, {}
 
 
 @pytest.fixture
