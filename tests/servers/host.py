@@ -176,7 +176,7 @@ class Host:
 
     def _install(self) -> None:
         # Ansible has never run on a new host.
-        steps = ["rm -rf /root/.ansible", f"useradd -m -p '*' -s /bin/sh {LOGIN}", "id sshd || useradd -r sshd"]
+        steps = ["rm -rf ~root/.ansible", f"useradd -m -p '*' -s /bin/sh {LOGIN}", "id sshd || useradd -r sshd"]
         if not shutil.which("sudo", path=_PATH):
             self.write("/var/cache/sudo.deb", packages.debian_archive("sudo").read_bytes())
             steps.append("dpkg-deb --fsys-tarfile /var/cache/sudo.deb | tar -x --keep-directory-symlink ./usr ./etc")

@@ -9,17 +9,14 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import (
-    CLUSTER_RECORDS,
-    account_directory_name,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, moment
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, ResultEntry, Step, Warnings, module_warnings, result_entry, sentence_of
 from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts
-from .shared.modules import ACCOUNTS, BACKUP_INFO, Ask, checked, has_failed, path_exists, ran
+from .shared.modules import ACCOUNTS, BACKUP_INFO, Ask, checked, has_failed, ran
 from .shared.repository import damaged_newer_sets, store_options
 from .shared.results import Accounts, Backup, Backups, Moment
 from .shared.runbook import Runbook
@@ -62,8 +59,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
     if not names or own.get("credentials_dir"):
         sets = checked(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **store_options(own)}))["sets"]
         names = list(dict.fromkeys([*names, *(one["account"] for one in sets)]))
-    if store_options(own) or path_exists(ask, f"{own['repository']}/{CLUSTER_RECORDS}"):
-        facts["records"] = ask(ACCOUNTS, {"operation": "verify", "repository": own["repository"], **store_options(own)})
+    facts["records"] = ask(ACCOUNTS, {"operation": "verify", "repository": own["repository"], **store_options(own)})
     facts.update({"accounts": names, "repository": own["repository"], "level": own["level"]})
     return decide(facts)
 
