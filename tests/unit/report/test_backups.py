@@ -480,13 +480,15 @@ def test_a_verification_counts_only_what_it_checked() -> None:
         "sets": [NEWEST],
         "backups": [stored(increments=2, since="2026-11-21T02:00:00Z"), stored("B", level="none")],
     }
-    report = verified(found, Host(backup_info=found), accounts=[], level="full")
+    report = verified(found, Host(backup_info=found, runbook_accounts={}), accounts=[], level="full")
     assert report["sentence"] == Mentions(
         "1 backup", "1 account", "full", "no damage", "Not checked: 1 backup", "time limit"
     )
     assert report["warnings"] == [Mentions("time limit", "1 backup", "next run")]
     assert report["evidence"][1] == Mentions("APP", "1 stream", "2026-11-21 02:00:00 UTC")
-    assert verified({}, Host(backup_info={"sets": []}), accounts=[])["sentence"] == Mentions("no backups", "/r")
+    assert verified({}, Host(backup_info={"sets": []}, runbook_accounts={}), accounts=[])["sentence"] == Mentions(
+        "no backups", "/r"
+    )
 
 
 def test_a_wrong_key_is_no_finding_about_the_backups() -> None:
