@@ -124,7 +124,9 @@ def play(case: Case, version: str) -> bool:
         try:
             # A hold does not fail for one stream, so that the removal can go on. Its result must name that stream.
             held = first.get("streams", ()) if first and scene.module == "account_hold" else ()
-            if first and not first.get("failed") and all(one["status"] != "failed" for one in held):
+            warned = {one["code"] for one in (first or {}).get("warning_details", ())}
+            skipped = case.fault == "EACCES" and scene.denied in warned
+            if first and not first.get("failed") and not skipped and all(one["status"] != "failed" for one in held):
                 step = "the run ended well, but"
                 scene.done()
             elif scene.always:

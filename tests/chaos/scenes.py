@@ -26,6 +26,7 @@ class Scene:
     """A run of a module. done: asserts that its work is done. always: asserts what must hold after any fault.
 
     then: does what an operator does after the last run, and asserts its end.
+    denied: the warning with which a run leaves its work to the next one if the disk denies access.
     """
 
     module: str
@@ -34,6 +35,7 @@ class Scene:
     always: Callable[[], None] | None = None
     endpoint: Server | Cluster | None = None
     then: Callable[[], None] | None = None
+    denied: str = ""
 
 
 def run(module: str, **options: Any) -> Result:

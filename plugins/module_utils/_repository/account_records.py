@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import datetime
 import hashlib
+import itertools
 import json
 import re
 import time
@@ -105,11 +106,13 @@ class AccountRecords:
     def prune(self, keep: Keep, *, check: bool) -> int:
         """Apply retention rules, and return the number of deleted versions. The newest one always stays."""
         versions, now = self.versions(), datetime.datetime.now(datetime.timezone.utc)
-        # A version is the current backup until the next one appears, so its age counts from then.
-        ends = [*(one.time for one in versions[1:]), set_name(now, [one.time for one in versions])]
-        sets = [BackupSet(one.name, "", SetFile("", end, True, {})) for one, end in zip(versions, ends)]
+        # Overlapping runs, such as those of shards, can each write the same change. It counts once.
+        changes = [list(same) for _, same in itertools.groupby(versions, lambda one: (one.sha256, one.suffix))]
+        # A change is the current backup until the next one appears, so its age counts from then.
+        ends = [*(same[0].time for same in changes[1:]), set_name(now, [one.time for one in versions])]
+        sets = [BackupSet(same[0].name, "", SetFile("", end, True, {})) for same, end in zip(changes, ends)]
         rules = kept_by(sets, keep, now)
-        expired = [one for one in versions[:-1] if not rules[one.name] and not self._is_locked(one)]
+        expired = [one for same in changes[:-1] if not rules[same[0].name] for one in same if not self._is_locked(one)]
         if not expired or self._is_damaged(versions[-1]):
             return 0
         for one in () if check else expired:

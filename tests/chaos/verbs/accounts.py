@@ -7,10 +7,15 @@
 from __future__ import annotations
 
 import json
+from functools import partial
+from itertools import groupby
 
 from chaos.scenes import Scene, run
 from servers import Options, Server
 from servers.tenants import Deployment
+
+# A job that may write only to the directories of its accounts must still get its backups.
+NOT_WRITTEN = "repository_not_written"
 
 
 class Platform:
@@ -33,17 +38,23 @@ class Platform:
         return {one.id: one.jwt for one in (*self.tenants, self.site.system)}
 
     def holds(self, *allowed):
-        """Assert that the repository has one of these lists of versions."""
+        """Assert that the repository has one of these lists of changes. Overlapping runs can repeat a change."""
         files = sorted(self.repository.glob(".cluster/jwts/[!.]*"))
-        assert [json.loads(one.read_text())["accounts"] for one in files] in allowed, f"wrong versions: {files}"
+        changes = [one for one, _ in groupby(json.loads(one.read_text())["accounts"] for one in files)]
+        assert changes in allowed, f"wrong versions: {files}"
 
 
 def save(stage):
     platform = Platform(stage)
     both = [platform.before, platform.jwts()]
-    return Scene(
-        "runbook_accounts", platform.save, lambda: platform.holds(both), lambda: platform.holds(both, both[:1])
-    )
+
+    def then():
+        assert not run("runbook_accounts", **platform.save)["changed"], "each run writes the same JWTs again"
+        run("runbook_accounts", **platform.options, operation="prune", keep={"last": 2})
+        platform.holds(both)
+
+    done, always = partial(platform.holds, both), partial(platform.holds, both, both[:1])
+    return Scene("runbook_accounts", platform.save, done, always, then=then, denied=NOT_WRITTEN)
 
 
 def prune(stage):
@@ -51,7 +62,8 @@ def prune(stage):
     run("runbook_accounts", **platform.save)
     both = [platform.before, platform.jwts()]
     options = {**platform.options, "operation": "prune", "keep": {"last": 1}}
-    return Scene("runbook_accounts", options, lambda: platform.holds(both[1:]), lambda: platform.holds(both, both[1:]))
+    done, always = partial(platform.holds, both[1:]), partial(platform.holds, both, both[1:])
+    return Scene("runbook_accounts", options, done, always, denied=NOT_WRITTEN)
 
 
 def push(stage):

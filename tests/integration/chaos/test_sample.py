@@ -54,6 +54,8 @@ recover_elsewhere restore.send.publish:chunk#1 kill
 recover_elsewhere restore.send.send:chunk#1 kill
 recover_unheld restore.delete.delete_if_there:STREAM.DELETE.answer#1 kill
 recover_unheld restore.execute.announce:STREAM.RESTORE#1 timeout
+save_jwts repository.records.write:replace#1 stop
+save_jwts repository.records.write:open#1 EACCES
 """
 
 
