@@ -452,7 +452,8 @@ def files_to_keep(facts: Facts) -> dict[str, str]:
     if not facts["decision"]["why_not_kept"]:
         # A repository that is not mounted looks like one without backups. So this picture proves nothing about them.
         alone = {} if ran(facts.get("backups")).get("backups") else {"without_backups": True}
-        files[facts["picture"]] = json.dumps({**facts["cluster"], **alone})
+        state = {key: value for key, value in facts["cluster"].items() if key != "given_up_ids"}
+        files[facts["picture"]] = json.dumps({**state, **alone})
     return files
 
 

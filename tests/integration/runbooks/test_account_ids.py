@@ -152,7 +152,7 @@ def test_records_of_earlier_releases_have_names(tenants: Tenants, has_ids: bool)
     tenants.run("assess", assess_given_up=["RED > ORDERS"])
     accepted, state = (tenants.books.reports / f"latest-{name}.json" for name in ("given-up", "picture"))
     accepted.write_text(accepted.read_text().replace(tenants.ids["red"], "RED"))
-    newer = {"logins", "given_up_ids", *(() if has_ids else ["account_ids"])}
+    newer = {"logins", *(() if has_ids else ["account_ids"])}
     state.write_text(json.dumps({key: one for key, one in json.loads(state.read_text()).items() if key not in newer}))
     tenants.rename(red="BLUE", blue="RED")
     for _run in range(2):
