@@ -93,6 +93,9 @@ if __name__ == "__main__":
     # A reader that was delayed sends one more request, which would make the counts depend on the machine's load.
     readers = "ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.readers"
     importlib.import_module(readers).MOMENT = float("inf")
+    # So would the measurement of the link: on a busy machine, it goes on to larger probes.
+    window: Any = importlib.import_module("ansible_collections.natsops.jetstream.plugins.module_utils._nats.window")
+    window._TRIES = window._TRIES[:2]
     for title, (owner, names) in UNHEARD.items():
         for one in names.split():
             setattr(owner, one, counted(title, getattr(owner, one)))
