@@ -283,7 +283,9 @@ def test_an_honest_server_is_believed(size: dict[str, Script], tmp_path: Path) -
     with Liar({**size, **HONEST}) as liar:
         result = run_module(BACKUP_ONE, options(BACKUP_ONE, liar.url, tmp_path / "backup"))
     assert not result.get("failed"), result
-    assert (tmp_path / "backup" / "stream.arc.s2").read_bytes() == DATA
+    stored = (tmp_path / "backup" / "stream.arc.s2").read_bytes()
+    # A padding frame with 16 bytes of salt follows the stream identifier.
+    assert stored == DATA[:10] + b"\xfe\x10\x00\x00" + stored[14:30] + DATA[10:]
     assert f"$JS.SNAPSHOT.ACK.{NAME}.NUID.{len(DATA)}.1" in liar.seen
 
 
