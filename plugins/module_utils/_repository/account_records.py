@@ -107,7 +107,7 @@ class AccountRecords:
         """Apply retention rules, and return the number of deleted versions. The newest one always stays."""
         versions, now = self.versions(), datetime.datetime.now(datetime.timezone.utc)
         # Overlapping runs, such as those of shards, can each write the same change. It counts once.
-        changes = [list(same) for _, same in itertools.groupby(versions, lambda one: (one.sha256, one.suffix))]
+        changes = [list(same) for _key, same in itertools.groupby(versions, lambda one: (one.sha256, one.suffix))]
         # A change is the current backup until the next one appears, so its age counts from then.
         ends = [*(same[0].time for same in changes[1:]), set_name(now, [one.time for one in versions])]
         sets = [BackupSet(same[0].name, "", SetFile("", end, True, {})) for same, end in zip(changes, ends)]
