@@ -17,3 +17,6 @@ bugfixes:
     the old site accepted messages behind its fence. A resumed promotion waits for its replicas.
   - >-
     sites - warn with ``jobs_at_risk`` that a mirror can purge a replica of an interest stream on 2.11 and 2.12.
+  - >-
+    restore, desired state and sites - on a cluster, the consumers of a backup no longer reappear on a seeded mirror, or
+    after a deletion that follows a restore within seconds. They could also leave a restored consumer unresponsive.

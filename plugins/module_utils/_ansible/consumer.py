@@ -20,6 +20,7 @@ from .._nats.model import ConsumerInfo, Json
 from .._nats.normal import declared_words, difference, normal_consumer
 from .._nats.session import Session
 from .._nats.subjects import check_consumer_name, check_stream_name
+from .._restore.live.consumers import wait_for_assignment_check
 from .argspec import PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.declared import DESIRED, options_of, rules_of
@@ -51,6 +52,8 @@ async def consumer(context: Context) -> Outcome:
 
     async def work(js: JetStream) -> tuple[ConsumerPlan | None, ConsumerInfo | None, int]:
         plan = await _plan(js, params, declared, rules)
+        if plan and plan.deletes and not context.check_mode and await wait_for_assignment_check(js, plan.stream):
+            plan = await _plan(js, params, declared, rules)  # it must count the messages that arrived meanwhile
         if plan is None or context.check_mode:
             return plan, plan.live if plan else None, plan.start if plan else 0
         plans.append(plan)

@@ -84,6 +84,9 @@ class JetStream:
         self._level: int | None = None
         # When each stream was created, as last seen.
         self._created: dict[str, str] = {}
+        #: On the monotonic clock: when this client was made, and when each of its restores had sent all data.
+        self.began = time.monotonic()
+        self.restored: dict[str, float] = {}
         self.domain = ""
         self.permissions: Json = {}
         self.knows_user = False

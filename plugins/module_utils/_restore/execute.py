@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import time
 
 from .._base.notes import Note
 from .._base.progress import meter
@@ -158,6 +159,7 @@ class Execution:
                 arrived,
                 small=self.plan.backup.size <= SMALL,
             )
+        js.restored[name] = time.monotonic()
         self._arrived = StreamInfo.parse(read_answer(answer, f"restore of {name}", "the final restore request", STREAM))
         self.phase = Phase.FINALIZE
         await self._slot.aclose()

@@ -38,6 +38,7 @@ from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import BackupError, ConflictError, RestoreError
 from .._repository.local import safety
 from .._snapshot.errors import FormatError
+from .live.consumers import wait_for_assignment_check
 from .live.delete import delete_if_there
 from .live.fence import give_subjects_back, take_subjects, updates_until_deleted, wait_until_quiet
 from .live.reservation import DISPOSABLE, Reservation, subjects_at_stake
@@ -180,6 +181,8 @@ class ReplacedStream:
 
     async def back_up(self, js: JetStream, info: StreamInfo, consumers: tuple[ConsumerInfo, ...] | None = None) -> None:
         """Name the stream to delete, and back it up if the options say so. Publishers go on. Raises BackupError."""
+        # Before the backup, so that the messages of this wait do not have to be saved behind the fence.
+        await wait_for_assignment_check(js, info)
         self.old, self.consumers = info, await _consumers(js, info) if consumers is None else consumers
         self.cost(js, info)
         if self._wanted(info):

@@ -20,6 +20,7 @@ from ..._nats.model import Json, StreamInfo, StreamState
 from ..._nats.normal import normal_stream
 from ..._nats.session import Session
 from ..._repository.errors import BackupError
+from ..._restore.live.consumers import wait_for_assignment_check
 from ..._restore.live.reservation import DISPOSABLE, end_reservation, reserved_for
 from ..._restore.origins.sources import origins
 from ..account import DeclaredAccount, DeclaredStream
@@ -277,6 +278,8 @@ class _Work:
 
     async def _consumer(self, step: ConsumerPlan, again: bool, *, first: bool) -> Applied:
         js, unit, plan = self._js, self._unit, step
+        if step.deletes and self._live:
+            await wait_for_assignment_check(js, self._live)
         for one in unit.gaps if first else ():
             record = Record(one.created, Claim.of(one).maybe, one.config)
             await stand_in(js, step.stream, one.name, record, bridge_name(one.name))

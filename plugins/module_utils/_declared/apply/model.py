@@ -134,6 +134,11 @@ class ConsumerPlan:
     replaced: tuple[Note, ...] = ()
 
     @property
+    def deletes(self) -> bool:
+        """Whether the live consumer is deleted, perhaps to be recreated."""
+        return self.live is not None and (self.wanted is None or self.action == "recreate")
+
+    @property
     def open_jobs(self) -> int:
         """The most messages that the live consumer has delivered, and that a work queue still has."""
         if self.live is None or not may_have_given_up(self.live):

@@ -30,6 +30,7 @@ from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup
 from ..._repository.manifest import ConsumerRecord
+from ..._snapshot.states import time_ns
 
 # A cluster answers a restore before its consumers have been assigned and have elected leaders.
 _PATIENCE_CLUSTERED = 30.0
@@ -42,6 +43,10 @@ _ASK_AGAIN = (0.4, 0.6, 1.0)
 _NO_POSITION = ("new", "last", "last_per_subject")
 # The pause ends by itself if this run is killed.
 _PAUSE = 60 * SECOND
+# Seconds from the end of a restore until its server checks the consumer assignments, before 2.15 and since. Each has a
+# margin for a busy server.
+_CHECKED_AFTER_OLD, _CHECKED_AFTER = 1.5, 5.5
+_LONGEST_RESTORE = 24 * 3600 * SECOND
 
 
 def expected_consumers(backup: Backup, js: JetStream) -> list[ConsumerRecord]:
@@ -81,6 +86,29 @@ async def wait_for_consumers(
 
 def _is_complete(found: Listing[ConsumerInfo], wanted: t.Collection[str]) -> bool:
     return not (found.missing or found.offline or set(wanted) - {consumer.name for consumer in found.items})
+
+
+async def wait_for_assignment_check(js: JetStream, info: StreamInfo) -> bool:
+    """Wait until a clustered stream, or one of its consumers, can be deleted. Returns whether that took a wait.
+
+    Soon after a restore, the server reassigns each restored consumer that it does not find. So a deleted one returns,
+    also on a new stream of that name. There it can displace a restored consumer, which then never responds.
+    """
+    if not (info.state.consumer_count and (info.cluster or {}).get("name")):
+        return False
+    late = js.line_of(info).requests_assignments and (info.name in js.restored or _may_be_just_restored(info))
+    # The restore of another client has ended before this run, at the latest.
+    left = js.restored.get(info.name, js.began) + (_CHECKED_AFTER if late else _CHECKED_AFTER_OLD) - time.monotonic()
+    await asyncio.sleep(max(left, 0))
+    return left > 0
+
+
+def _may_be_just_restored(info: StreamInfo) -> bool:
+    """The API shows only when a restore would have begun. Its messages are older than that."""
+    # The leader of a replicated stream keeps the creation time of a V1 snapshot.
+    began = max(time_ns(info.created), time_ns((info.cluster or {}).get("leader_since")))
+    older = not info.state.messages or time_ns(info.state.first_ts) < began
+    return older and time_ns(info.answered_at) - began < _LONGEST_RESTORE
 
 
 async def finish_consumers(

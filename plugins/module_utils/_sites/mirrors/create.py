@@ -391,10 +391,11 @@ class Seeds:
             origins=False,
             preflight=False,
             drop_unsupported=True,
+            # The positions of its consumers are old, and a promotion creates new ones.
+            redefine=lambda one: dataclasses.replace(one, fitted=(), redefined=True),
         )
         await restore_stream(session, backup, options, slot=self._slots)
         try:
-            await self._clean(session.js, name)
             here, other = await asyncio.gather(content_of(session.js, name), content_of(there, origin.name))
             differs = await Comparison(here, other, backup.state.last_seq).first_difference()
         except BaseException:
@@ -430,12 +431,6 @@ class Seeds:
         if parse_ns(message.time) != parse_ns(backup.state.last_ts):
             return None, f"the backup differs from the origin at sequence {last}"
         return backup, ""
-
-    @staticmethod
-    async def _clean(js: JetStream, name: str) -> None:
-        """Delete the consumers that came with the backup. Their positions are old. A promotion creates new ones."""
-        for consumer in (await js.consumers(name)).items:
-            await js.delete_consumer(name, consumer.name)
 
 
 class RepositorySeeds(Seeds):
