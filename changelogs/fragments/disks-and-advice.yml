@@ -11,6 +11,7 @@ bugfixes:
   - Runbooks keep the link, the aliases and the boot setting of a systemd unit that they stop and start.
   - Runbooks no longer print the warnings of internal module calls on ansible-core 2.21 and 2.22.
   - evacuate - refuses to move a stream whose replicas have diverged.
+  - jetstream_cluster_info - no longer reports ``server_unhealthy`` for a busy server that skipped its health check.
   - assess - remembers an accepted loss while other losses remain.
   - assess - a memory stream that its server cannot back up is the warning ``backup_unsupported``, not a critical finding.
   - Corrected the commands of ``stream_copies_differ``, ``mirror_missing`` and ``mirror_purged``.

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A relay that reads the NATS protocol, so that a test can hold back or drop single messages between real servers."""
+"""A relay that reads the NATS protocol, so that a test can hold back, drop or alter messages of real servers."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import re
 import socket
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from functools import partial
 from types import TracebackType
@@ -33,8 +33,9 @@ class Message:
     receiver: str
 
 
-#: Whether a message goes on. It may wait before it answers: what comes after on that connection waits as well.
-Rule = Callable[[Message], bool]
+#: Whether a message goes on, or the content that it gets instead of its own. A rule may wait before it answers: what
+#: comes after on that connection waits as well.
+Rule = Callable[[Message], bool | bytes]
 
 
 def everything(_message: Message) -> bool:
@@ -52,6 +53,18 @@ def unanswered(subject: str, server: str) -> Rule:
         if words[0] == subject:
             inboxes.add(words[1])
         return not (words[0] in inboxes and sender in message.content[:100])
+
+    return rule
+
+
+def answered(subject: str, server: str, answers: Iterable[object]) -> Rule:
+    """For a gate of one client: replace the `data` of `server`'s answers to such a request. None keeps one."""
+    is_other, left = unanswered(subject, server), iter(answers)
+
+    def rule(message: Message) -> bool | bytes:
+        if is_other(message) or (data := next(left, None)) is None:
+            return True
+        return json.dumps({**json.loads(message.content), "data": data}).encode()
 
     return rule
 
@@ -141,7 +154,10 @@ class Gate:
             return line
         content = lines.read(int(rest.split()[-1]) + 2)
         message = Message(rest.strip(), content[:-2], link.names[source], link.names[drain])
-        return line + content if self.rule(message) else b""
+        verdict = self.rule(message)
+        if isinstance(verdict, bytes):
+            return b"%s %d\r\n%s\r\n" % (line.rsplit(maxsplit=1)[0], len(verdict), verdict)
+        return line + content if verdict else b""
 
 
 class Wires:
@@ -158,7 +174,7 @@ class Wires:
             extra["cluster"] = {"advertise": f"127.0.0.1:{gate.port}"}
             node.routes = self._routes(node.name)
 
-    def _asked(self, message: Message) -> bool:
+    def _asked(self, message: Message) -> bool | bytes:
         return self.rule(message)
 
     def _routes(self, name: str) -> Callable[[], list[str]]:

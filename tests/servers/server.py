@@ -244,7 +244,11 @@ class Server(Endpoint):
             return {}
         finally:
             connection.close()
-        return answer if isinstance(answer, dict) else {}
+        if not isinstance(answer, dict):
+            return {}
+        # A server that was not scheduled in time has checked nothing. A check that ran names what failed.
+        skipped = answer.get("error") == "failed to be ready for connections after 1ms: "
+        return self.monitor(path, timeout) if skipped else answer
 
     def streams(self, account: str = "APP") -> dict[str, dict[str, Any]]:
         """This server's own view of an account's streams, by name."""

@@ -16,6 +16,7 @@ from .._base.shapes import check, mapping, parse_json
 from .connection import Connection
 from .errors import ProtocolError
 from .model import Json
+from .release_lines import ServerText
 from .replicas import peer_id
 from .shapes import CLUSTER, MOST_ANSWER
 
@@ -52,6 +53,15 @@ def meta_group(raftz: Json) -> Json:
         if isinstance(groups, dict) and isinstance(groups.get("_meta_"), dict):
             return t.cast("Json", groups["_meta_"])
     return {}
+
+
+def checked_health(healthz: Answers) -> Answers:
+    """Return the HEALTHZ answers of the servers that ran the check.
+
+    A server allows 1 ms for the check of its listeners. If it is not scheduled in that time, as on a busy host or
+    under a CPU limit, it reports an error without having checked anything.
+    """
+    return {server: data for server, data in healthz.items() if data.get("error") != ServerText.HEALTH_CHECK_SKIPPED}
 
 
 @dataclasses.dataclass(frozen=True)

@@ -46,6 +46,8 @@ class ServerText(str, enum.Enum):
     NO_SPACE_WINDOWS = "not enough space on the disk"
     OVER_QUOTA = "disk quota exceeded"
     UNKNOWN_NAME = "Server name unknown"
+    # The whole text. A check that ran names the listeners that failed after the colon.
+    HEALTH_CHECK_SKIPPED = "failed to be ready for connections after 1ms: "
     # The log of a single server.
     REPLICATED = "replicas > 1"
 

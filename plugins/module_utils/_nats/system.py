@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import functools
 import json
 import time
 import typing as t
@@ -16,7 +17,7 @@ from .._base.changes import tracker
 from .._base.shapes import parse_json
 from .._base.text import count
 from .._base.waiting import Deadline, within
-from .answers import Collector, Enough, Patience, Reduce, Sample, all_members, unheard_clusters
+from .answers import Collector, Enough, Patience, Reduce, Sample, all_members, checked_health, unheard_clusters
 from .api import JetStream
 from .connection import Connection
 from .errors import AnswerLostError, ApiError, ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
@@ -155,12 +156,11 @@ class System:
         def all_seen(collector: Collector) -> bool:
             return bool(seen) and seen <= collector.heads.keys()
 
-        varz, healthz, routez = await asyncio.gather(
-            *(
-                self.gather(endpoint, enough=all_seen, quiet=quiet, limit=4 * quiet, grace=GRACE)
-                for endpoint in ("VARZ", "HEALTHZ", "ROUTEZ")
-            )
-        )
+        ask = functools.partial(self.gather, enough=all_seen, quiet=quiet, limit=4 * quiet, grace=GRACE)
+        varz, healthz, routez = await asyncio.gather(ask("VARZ"), ask("HEALTHZ"), ask("ROUTEZ"))
+        health = checked_health(healthz.data)
+        if len(health) < len(healthz.data):
+            health.update(checked_health((await ask("HEALTHZ")).data))
         heads = {**raftz.heads, **varz.heads, **healthz.heads, **routez.heads}
         if not heads:
             # The answer about the user takes as long as the others. So by then, late ones have come.
@@ -177,7 +177,7 @@ class System:
             # Such as a survivor beside a smaller meta group. Only its own RAFTZ shows that it has the older log.
             return await self._probe(frozenset(late))
         at = (started + time.time()) / 2
-        sample = Sample(at, heads, varz.data, healthz.data, raftz.data, routez.data, {})
+        sample = Sample(at, heads, varz.data, health, raftz.data, routez.data, {})
         if not any((data.get("gateway") or {}).get("name") for data in varz.data.values()):
             return sample
         gatewayz = await self.gather("GATEWAYZ", enough=all_seen, quiet=quiet, limit=4 * quiet)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import os
 import re
@@ -18,10 +19,13 @@ import pytest
 
 from integration.cluster import kit
 from integration.expect import NEVER
-from servers.gate import Gate, unanswered
+from servers.gate import Gate, answered, unanswered
 from servers.samples import make_streams
 
 OTHERS = ("peer_remove", "peer_evacuate", "meta_rescue", "leader_stepdown")
+HEALTHZ = "$SYS.REQ.SERVER.PING.HEALTHZ"
+#: What a healthy server answers if it is not scheduled for the 1 ms that it gives itself to check its listeners.
+NOT_CHECKED = {"status": "error", "status_code": 500, "error": "failed to be ready for connections after 1ms: "}
 
 
 @pytest.fixture
@@ -138,12 +142,34 @@ def test_a_server_that_does_not_list_its_streams_is_not_well(make_server: Any) -
     assert "request_timeout" in found["remedy"]
 
 
-def test_health_that_was_not_seen_is_named(make_server: Any) -> None:
+@pytest.mark.parametrize("cause", ["no answer", "no check"])
+def test_health_that_was_not_seen_is_named(make_server: Any, cause: str) -> None:
     server = make_server()
-    with Gate(lambda: server.port, unanswered("$SYS.REQ.SERVER.PING.HEALTHZ", server.name)) as gate:
+    never_checked = answered(HEALTHZ, server.name, itertools.repeat(NOT_CHECKED))
+    with Gate(lambda: server.port, never_checked if cause == "no check" else unanswered(HEALTHZ, server.name)) as gate:
         result = kit.run("cluster_info", server, servers=[gate.url])
     (missing,) = set(result["missing"]) - set(kit.run("cluster_info", server)["missing"])
     assert re.search(rf"{server.name}.*health check", missing)
+
+
+def test_a_busy_server_that_skips_its_health_check_is_asked_again(cluster: Any) -> None:
+    cluster.wait_ready()
+    every_other = itertools.cycle([NOT_CHECKED, None])
+    with Gate(lambda: cluster.node("n1").port, answered(HEALTHZ, "n3", every_other)) as gate:
+        result = kit.run("cluster_info", cluster, servers=[gate.url])
+    assert {one["name"]: one["health"] for one in result["servers"]} == {"n1": "ok", "n2": "ok", "n3": "ok"}
+    assert "server_unhealthy" not in {one["id"] for one in result["findings"]}
+
+
+@pytest.mark.parametrize("skipped", [0, 1])
+def test_a_closed_listener_is_reported(cluster: Any, skipped: int) -> None:
+    closed = {**NOT_CHECKED, "error": "failed to be ready for connections after 1ms: server"}
+    answers = itertools.cycle([NOT_CHECKED] * skipped + [closed])
+    with Gate(lambda: cluster.node("n1").port, answered(HEALTHZ, "n3", answers)) as gate:
+        result = kit.run("cluster_info", cluster, servers=[gate.url])
+    (found,) = [one for one in result["findings"] if one["id"] == "server_unhealthy"]
+    assert found["objects"] == ["n3"]
+    assert closed["error"] in found["detail"]
 
 
 def test_a_standalone_server(make_server: Any) -> None:
