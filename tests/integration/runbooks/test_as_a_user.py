@@ -17,6 +17,7 @@ from integration.users import denied
 from servers import PASSWORD, oracle
 from servers.samples import make_streams
 from servers.sshd import Sshd
+from servers.tenants import Deployment
 from servers.user import ACCOUNT, ROOT, ordinary_user
 from tools.tables import printed_rows
 
@@ -132,6 +133,26 @@ def test_the_defaults_need_no_root(user, work, stocked):
     assert "PLAIN" in (state / "reports/backups.html").read_text()
     play(user, work, "report", f"jetstream_repository={state}/backups", "report_page=page.html")
     assert "PLAIN" in (work / "page.html").read_text()
+
+
+def test_tenants_and_their_jwts_are_recovered(user, work, make_server):
+    site = Deployment(make_server(auth="jwt", start=False), work)
+    shop = site.add("shop")
+    shutil.copy(site.system.client, work / "sys.creds")
+    for path in (work / "sys.creds", site.file("shop")):
+        os.chown(path, ACCOUNT.pw_uid, ACCOUNT.pw_gid)
+    deployment = {
+        "jetstream_system": {"servers": [site.servers.url], "credentials": "sys.creds"},
+        "jetstream_credentials_dir": "tenants",
+        "jetstream_repository": "nats-backup",
+    }
+    play(user, work, "backup", json.dumps(deployment))
+
+    site.rebuild()
+    assert site.admitted(shop.client) == 0
+    play(user, work, "cluster_loss", json.dumps(deployment), f"cluster_loss_confirm={site.servers.name}")
+    assert site.stored(shop) == [shop.jwt]
+    assert site.messages(shop) == shop.sent
 
 
 def test_over_ssh_with_become(user, work, stocked, tmp_path):
