@@ -20,3 +20,4 @@ bugfixes:
   - >-
     restore, desired state and sites - on a cluster, the consumers of a backup no longer reappear on a seeded mirror, or
     after a deletion that follows a restore within seconds. They could also leave a restored consumer unresponsive.
+  - restore - no longer fails with ``stream_not_found`` if a busy meta leader learns of the restored stream late.

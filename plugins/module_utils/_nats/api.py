@@ -20,6 +20,7 @@ from .._base.waiting import retried
 from .connection import Connection
 from .errors import (
     CONSUMER_NOT_FOUND,
+    NO_ACCOUNT,
     NOT_ENABLED_FOR_ACCOUNT,
     AnswerLostError,
     ApiError,
@@ -59,9 +60,8 @@ _TRANSFERS = ("STREAM.SNAPSHOT.", "STREAM.RESTORE.")
 _ELECTION = 30.0
 # How often the server is asked whose user this is. With busy processors, a leaf node is faster in one of ten times.
 _USER_ASKS = 20
-# In operator mode, each server loads an account on first use. Meanwhile it can reject requests as if the account had no
-# JetStream. That error is believed after this many seconds.
-_ACCOUNT_LOADING = 2.0
+# Seconds after which an error is believed that a lagging server would also give. See `_may_lag`.
+_LAG = 2.0
 _NOT_READY = (RequestTimeoutError, JetStreamUnavailableError, ApiError)
 
 
@@ -173,7 +173,7 @@ class JetStream:
             nonlocal sent
             await self.resume()
             sent += 1
-            return await self._send_when_loaded(subject, request, timeout, what)
+            return await self._send_when_ready(subject, request, timeout, what)
 
         purges_to = subject.startswith("STREAM.PURGE.") and "seq" in (request or {})
         try:
@@ -226,14 +226,23 @@ class JetStream:
         if info:
             self.domain, self._level = str(info.get("domain") or ""), int((info.get("api") or {}).get("level") or 0)
 
-    async def _send_when_loaded(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
-        options = self.connection.options
+    async def _send_when_ready(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
         return await retried(
             lambda: self._send(subject, request, timeout, what),
-            lambda exc: isinstance(exc, ApiError) and exc.err_code == NOT_ENABLED_FOR_ACCOUNT,
-            _ACCOUNT_LOADING if options.credentials or options.user_jwt else 0,
+            lambda exc: isinstance(exc, ApiError) and self._may_lag(subject, exc),
+            _LAG,
             pause=0.2,
         )
+
+    def _may_lag(self, subject: str, error: ApiError) -> bool:
+        """Whether a server may have rejected a request only because it has yet to catch up."""
+        if error.err_code in (NO_ACCOUNT, NOT_ENABLED_FOR_ACCOUNT):
+            # In operator mode, each server loads an account on first use.
+            return bool(self.connection.options.credentials or self.connection.options.user_jwt)
+        # A restore can end before a busy meta leader has applied its assignment.
+        ended = [self.restored[token] for token in subject.split(".") if token in self.restored]
+        recent = any(time.monotonic() - at < _LAG for at in ended)
+        return recent and self.clustered and error.error == "stream_not_found"
 
     async def _send(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
         payload = b"" if request is None else json.dumps(request).encode()
@@ -410,6 +419,7 @@ class JetStream:
                 raise
             if now is not None:
                 await self.call(subject, what=what)
+        self.restored.pop(name, None)
 
     async def delete_message(self, stream: str, sequence: int) -> None:
         """Delete one message without overwriting it."""

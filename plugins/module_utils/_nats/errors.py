@@ -178,6 +178,7 @@ class SystemAccountError(JetStreamUnavailableError):
     error = "system_account"
 
 
+NO_ACCOUNT = 10035
 NOT_ENABLED_FOR_ACCOUNT = 10039
 CONSUMER_NOT_FOUND = 10014
 #: The deliver policy of a consumer does not allow CONSUMER.RESET to this sequence.
@@ -203,7 +204,7 @@ API_ERROR_WORDS: dict[int, str] = {
     10026: "maximum_consumers_limit",
     10027: "maximum_streams_limit",
     10028: "insufficient_resources",
-    10035: "jetstream_not_enabled",
+    NO_ACCOUNT: "jetstream_not_enabled",
     NOT_ENABLED_FOR_ACCOUNT: "jetstream_not_enabled",
     10047: "insufficient_resources",
     10052: "invalid_config",

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import time
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any
@@ -401,8 +402,33 @@ async def test_a_stream_that_was_created_again_is_not_deleted_a_second_time(crea
     assert sum(".DELETE." in subject for subject, _body in connection.asked) == deletions
 
 
-async def test_a_request_is_repeated_while_a_server_loads_the_account(tmp_path) -> None:
+@pytest.mark.parametrize("code", [10035, 10039])
+async def test_a_request_is_repeated_while_a_server_loads_the_account(tmp_path, code) -> None:
     (credentials := tmp_path / "user.creds").write_text("unused")
-    answers = [failure(10039), stream("A")]
+    answers = [failure(code), stream("A")]
     js, _connection = client(lambda subject, body: answers.pop(0), credentials=str(credentials))
     assert (await js.call("STREAM.CREATE.A", {"name": "A"}))["config"]["name"] == "A"
+
+
+CLUSTERED = {"version": "2.10.29", "cluster": "c", "server_name": "n1"}
+
+
+async def test_a_request_is_repeated_until_the_meta_leader_knows_a_restored_stream() -> None:
+    answers = [failure(10059), failure(10059), stream("A")]
+    js, _connection = client(lambda subject, body: answers.pop(0), info=CLUSTERED)
+    js.restored["A"] = time.monotonic()
+    assert (await js.update_stream({"name": "A"})).name == "A"
+
+
+@pytest.mark.parametrize("case", ["another stream", "long ago", "deleted", "standalone"])
+async def test_otherwise_a_missing_stream_is_asked_for_once(case) -> None:
+    js, connection = client(
+        lambda subject, body: {"success": True} if ".DELETE." in subject else failure(10059),
+        info=None if case == "standalone" else CLUSTERED,
+    )
+    js.restored["B" if case == "another stream" else "A"] = time.monotonic() - (60 if case == "long ago" else 0)
+    if case == "deleted":
+        await js.delete_stream("A")
+    with pytest.raises(ApiError, match="10059"):
+        await js.update_stream({"name": "A"})
+    assert sum(".UPDATE." in subject for subject, _body in connection.asked) == 1
