@@ -46,11 +46,6 @@ def held(cluster: Any, *names: str) -> int:
     return sum(one["streams"] + one["consumers"] for one in answers)
 
 
-def evacuate(cluster: Any, **params: Any) -> dict[str, Any]:
-    """With the default `wait_timeout`: on 2.14, a new leader can exclude a replica for 5 minutes."""
-    return kit.finish(kit.start("peer_evacuate", cluster, "sys", False, **params), timeout=660)
-
-
 def unchanged(app: kit.App, *names: str) -> None:
     for name in names:
         config = app.api(f"STREAM.INFO.{name}")["config"]
@@ -60,7 +55,7 @@ def unchanged(app: kit.App, *names: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(900)
+@pytest.mark.timeout(600)
 @pytest.mark.parametrize("version", LINES)
 def test_two_of_five_end_empty(make_supervised: Any, apps: list[kit.App], version: str) -> None:
     cluster = make_supervised(size=5, version=version, tags=home_tags())
@@ -81,7 +76,7 @@ def test_two_of_five_end_empty(make_supervised: Any, apps: list[kit.App], versio
     assert check["streams"] == [f"APP > {name}" for name in sorted(HOMES) if name != "STAYS"]
 
     app.publish_to(*HOMES)
-    done = evacuate(cluster, **own)
+    done = kit.run("peer_evacuate", cluster, wait_timeout=200, **own)
     left = held(cluster, *LEAVING)
     app.stop_publishing()
     assert (done.get("failed"), done["changed"]) == (None, True), done["msg"]
@@ -180,7 +175,10 @@ def test_three_of_six_with_streams_of_every_kind(make_supervised: Any, apps: lis
     readers = [f"{name}.reader" for name in own]
     before, leaving = positions(app, *readers), ["n4", "n5", "n6"]
     app.publish_to("ORIGIN", "QUEUE")
-    done = evacuate(cluster, peers=leaving, accounts=kit.accounts(cluster, "APP"))
+    # On 2.14, a new leader can exclude a replica for 5 minutes. The default timeout must allow for that.
+    limit, patience = ({}, 660) if version == "2.14.10" else ({"wait_timeout": 200}, 240)
+    running = kit.start("peer_evacuate", cluster, peers=leaving, accounts=kit.accounts(cluster, "APP"), **limit)
+    done = kit.finish(running, timeout=patience)
     app.stop_publishing()
     assert (done.get("failed"), held(cluster, *leaving)) == (None, 0), done
     assert positions(app, *readers) == before
