@@ -45,6 +45,7 @@ plugin_routing:
     jetstream_backup_fetch: {action_plugin: natsops.jetstream.progress}
     jetstream_backup_info: {action_plugin: natsops.jetstream.progress}
     jetstream_backup_merge: {action_plugin: natsops.jetstream.progress}
+    jetstream_backup_messages: {action_plugin: natsops.jetstream.progress}
     jetstream_backup_metrics: {action_plugin: natsops.jetstream.sentence}
     jetstream_backup_pin: {action_plugin: natsops.jetstream.sentence}
     jetstream_backup_prune: {action_plugin: natsops.jetstream.progress}

@@ -190,24 +190,13 @@ options:
       - Restore only messages up to and including this point, for a point-in-time restore. Accepts a timestamp such
         as V(2026-11-22T10:15:00Z) or, for a single stream, a sequence number.
       - Later messages are omitted. New messages are numbered from the last restored message onward.
-      - With O(until), O(since), O(subjects) or O(exclude_subjects), the module rewrites the snapshot to a temporary
+      - With O(until), O(since) or a subject, header or payload filter, the module rewrites the snapshot to a temporary
         file in the target server's format.
     type: str
   since:
     description: Restore only messages at or after this point. Accepts a timestamp or a sequence number, like
       O(until).
     type: str
-  subjects:
-    description: Restore only messages on these subjects. Supports the C(*) and C(>) wildcards. An empty list
-      selects all subjects.
-    type: list
-    elements: str
-    default: []
-  exclude_subjects:
-    description: Omit messages on these subjects. Supports the C(*) and C(>) wildcards.
-    type: list
-    elements: str
-    default: []
   consumers_ahead:
     description:
       - How to handle consumers whose position is beyond O(until). V(move) rewinds them to that point. V(leave_out)

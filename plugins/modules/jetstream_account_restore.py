@@ -88,6 +88,7 @@ extends_documentation_fragment:
   - natsops.jetstream.result
   - natsops.jetstream.warnings
   - natsops.jetstream.restore
+  - natsops.jetstream.filters
   - natsops.jetstream.store
   - natsops.jetstream.identity
   - natsops.jetstream.connection

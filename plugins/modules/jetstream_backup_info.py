@@ -90,6 +90,30 @@ options:
     type: bool
     default: false
     version_added: 1.3.0
+  timeline:
+    description:
+      - Whether to list what happened to the streams in RV(timeline). It covers all retained backups, regardless of
+        O(set), O(before) and O(newest_only).
+      - The module compares the configurations, counts and consumers of consecutive recovery points, and reads no
+        messages. For an encrypted store, a metadata key is enough. A change that was undone before the next recovery
+        point leaves no event.
+      - Where a store has no backup set for the recovery points around an event, the module downloads that stream's
+        incremental backups to find them, if its key can decrypt them.
+    type: bool
+    default: false
+    version_added: 1.3.0
+  streams:
+    description: Names or glob patterns of the streams in the timeline. Requires O(timeline=true).
+    type: list
+    elements: str
+    default: ["*"]
+    version_added: 1.3.0
+  exclude:
+    description: Names or glob patterns of the streams to omit from the timeline. Requires O(timeline=true).
+    type: list
+    elements: str
+    default: []
+    version_added: 1.3.0
 notes:
   - Full verification runs in Python. If C(numba) is installed for the module's interpreter, it accelerates large
     backups, with identical results. RV(backups[].engine) reports which engine was used.
@@ -120,6 +144,18 @@ EXAMPLES = r"""
     verify: full
     fraction: 0.25
     max_duration: 7200
+
+- name: Find out when a stream was purged
+  natsops.jetstream.jetstream_backup_info:
+    path: /var/backups/nats/APP
+    newest_only: true
+    timeline: true
+    streams: [ORDERS]
+  register: orders
+
+- name: Show the recovery point before the last purge
+  ansible.builtin.debug:
+    msg: "{{ (orders.timeline | selectattr('event', 'eq', 'purged') | last).recovery_point }}"
 
 - name: Fail if any backup is damaged
   ansible.builtin.assert:
@@ -503,6 +539,79 @@ backups:
     stream_created:
       description: Stream creation time (RFC 3339). Requires a manifest.
       type: str
+timeline:
+  description: Events of the selected streams, oldest first. Expiry, limits and acknowledgements are not events.
+  type: list
+  elements: dict
+  returned: with O(timeline=true)
+  version_added: 1.3.0
+  contains:
+    account:
+      description: Account name.
+      type: str
+    stream:
+      description: Stream name.
+      type: str
+    event:
+      description:
+        - V(created), V(deleted), V(recreated), V(purged), V(rolled_back), V(restored), V(reconfigured),
+          V(consumer_created) or V(consumer_deleted).
+        - V(purged) includes the deletion of single messages, and V(restored) includes merges.
+      type: str
+    from:
+      description: Earliest time at which it can have happened (RFC 3339).
+      type: str
+    to:
+      description: Latest time at which it can have happened. It equals RV(timeline[].from) if the exact time is known.
+      type: str
+    recovery_point:
+      description:
+        - Last recovery point before the event. Pass it unchanged to the C(before) option of a restore or of
+          M(natsops.jetstream.jetstream_backup_messages).
+        - V(null) if the event precedes all retained backups.
+      type: str
+    consumer:
+      description: Name of the durable consumer, or V(null).
+      type: str
+    changes:
+      description: For V(reconfigured), each changed C(field) with its values C(before) and C(after).
+      type: list
+      elements: dict
+    messages:
+      description: Number of messages that the event removed. It is a lower bound if the stream also removes messages itself.
+      type: int
+    loss:
+      description:
+        - V(null) if nothing was lost. V(open) if a restore from the recovery point would return something.
+        - Otherwise V(undone) by a later restore, V(accepted) with C(given_up), or V(gone) if the messages are in no
+          backup or would have been removed by now anyway.
+      type: str
+    on_conflict:
+      description: For an open loss, the value of that restore option that undoes it. Otherwise V(null).
+      type: str
+    msg:
+      description: Description of the event.
+      type: str
+ambiguous_removals:
+  description:
+    - Streams whose ordinary removals cannot be told from a purge, with C(account), C(stream), the period C(from) and
+      C(to), the number of removed C(messages), and C(msg).
+    - C(cause) is V(acknowledgements), V(ttl), V(overwrites), V(limits) or V(max_age).
+    - C(largest_drop) is where the message count fell most, with C(from), C(to), C(messages) and C(recovery_point), or
+      V(null) if it never fell.
+  type: list
+  elements: dict
+  returned: with O(timeline=true)
+  version_added: 1.3.0
+recovery_windows:
+  description:
+    - For each C(account) with backup sets, the number of C(sets) and the C(oldest) and C(newest) recovery point.
+    - C(continuous) is the latest range of continuous backup with C(from), C(to) and the C(gaps) of the selected streams,
+      or V(null).
+  type: list
+  elements: dict
+  returned: with O(timeline=true)
+  version_added: 1.3.0
 duration:
   description: Module run time, in seconds.
   type: float

@@ -55,6 +55,7 @@ extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.warnings
   - natsops.jetstream.restore
+  - natsops.jetstream.filters
   - natsops.jetstream.store
   - natsops.jetstream.identity
   - natsops.jetstream.connection

@@ -24,8 +24,9 @@ _OWN_ROLES = "natsops.jetstream."
 ALWAYS_WHOLE = tuple(
     f"jetstream_{name}"
     for name in (
-        *("backup_metrics", "backup_pin", "backup_prune", "backup_rekey", "consumer", "kv_bucket", "kv_restore"),
-        *("leader_stepdown", "meta_rescue", "notify", "object_bucket", "stream", "stream_backup", "stream_restore"),
+        *("backup_messages", "backup_metrics", "backup_pin", "backup_prune", "backup_rekey", "consumer", "kv_bucket"),
+        *("kv_restore", "leader_stepdown", "meta_rescue", "notify", "object_bucket"),
+        *("stream", "stream_backup", "stream_restore"),
     )
 )
 

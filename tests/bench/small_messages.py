@@ -13,6 +13,7 @@ import random
 import shutil
 import sys
 from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
 from typing import Any
 
 from bench.measuring import Bench, Figure, Row, measure, measure_module, rounds
@@ -91,11 +92,20 @@ def operations(bench: Bench, size: int) -> list[Operation]:
 
     safety = {"safety_path": bench.path("safety")}
     drill = {"path": events, "server_binary": str(nats_server(server.setup.options.version))}
+    export = {"path": events, "dest": bench.path("events.jsonl")}
     key = {**login, **safety, "path": bucket, "bucket": "users", "keys": ["user.7"]}
     return [
         restore("events, restore", 1.0, events, size),
         restore("events, without one subject", 1.5, events, size - size // 10, exclude_subjects=["events.type3"]),
         restore("events, without the last ten", 1.3, events, size - 10, until=size - 10),
+        Operation(
+            "events, export",
+            2.0,
+            "EVENTS",
+            "backup_messages",
+            export,
+            lambda: Path(export["dest"]).unlink(missing_ok=True),
+        ),
         Operation("events, drill", 2.5, "EVENTS", "backup_drill", drill, empty),
         restore("bucket, with one incremental backup", 1.5, chain, size),
         restore("bucket, under another name", 2.0, chain, size, stream="KV_copy"),
@@ -116,6 +126,9 @@ def rows(bench: Bench, count: int, size: int, form: str) -> Iterator[Row]:
     def run(one: Operation) -> Figure:
         one.prepare()
         figure = measure_module(one.module, one.options, log)
+        if "dest" in one.options:
+            with open(one.options["dest"], "rb") as file:
+                assert sum(1 for _line in file) == size
         if one.messages is not None:
             state = oracle.stream_info(bench.endpoint, one.options.get("stream", one.stream))["state"]
             assert state["messages"] == one.messages, (one.title, state)

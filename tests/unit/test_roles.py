@@ -123,7 +123,7 @@ def test_every_runbook_has_the_same_course(role: Path) -> None:
     assert whole["ansible.builtin.import_role"] == called
     assert whole["vars"]["common_verb"] == role.name
     # These only look.
-    assert (role / "tasks" / "act.yml").is_file() == (role.name not in ("assess", "site_status"))
+    assert (role / "tasks" / "act.yml").is_file() == (role.name not in ("assess", "history", "site_status"))
 
 
 @each_verb

@@ -16,8 +16,6 @@ from .._nats.errors import OptionsError
 from .._nats.session import Session
 from .._nats.subscriptions import TO_CHANGE_STREAMS
 from .._repository.errors import CriticalWarningError, RestoreError
-from .._repository.local.damage import skipped_warnings
-from .._repository.local.sets import LATEST
 from .._repository.local.vanished import lacking
 from .._repository.repository import Repository
 from .._repository.results import RestoreResult, restore_json, summary_of_failures
@@ -26,7 +24,7 @@ from .._restore.account import AccountRestore, AccountRestoreOptions
 from .._restore.errors import nothing_done
 from .argspec import OPENS, ArgumentSpec, named
 from .module import Context, Outcome
-from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder, unmatched_subjects
+from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, selection_warnings, stray_finder
 from .shared.restore_source import AccountSource, account_source, restoring
 from .shared.sentences import restore_sentence
 
@@ -81,8 +79,7 @@ async def _restore_account(
 ) -> Outcome:
     params = context.params
     path, chosen, options, _moment = await in_thread(lambda _stop: source.open(repository, options))
-    by_age = source.before or source.set == LATEST
-    skipped = skipped_warnings(repository.skipped(chosen.name, source.before), chosen.name) if chosen and by_age else []
+    skipped = source.skipped(repository, chosen)
     async with Session(context.connection) as session, stray_finder(context, session) as (strays, notes):
         check_chunk(session, params)
         await session.js.connection.subscriptions.require(TO_CHANGE_STREAMS)
@@ -98,7 +95,7 @@ async def _restore_account(
     absent = sorted(restore.behind.keys() - {result.stream for result in results})
     lost += [restore.behind[name].warning(name) for name in absent if name in restore.selector]
     reached = [result.recovery_point for result in results if result.recovery_point]
-    idle = (*restore.selector.warnings("backup"), *unmatched_subjects(results, options.stream.selection))
+    idle = (*restore.selector.warnings("backup"), *selection_warnings(results, options.stream.selection))
     statuses = [_DONE.get(result.status, result.status) for result in results]
     refused = [one for result in results for one in getattr(result.failure, "values", {}).get("stray_copies", ())]
     names = (

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import itertools
 import math
 import os
@@ -14,22 +15,24 @@ import typing as t
 
 from .._base.lookup import is_dir
 from .._base.notes import Note, details
+from .._base.progress import meter
 from .._base.text import count
 from .._base.threads import in_thread
+from .._base.times import time_text
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.checks.backup import Backup
 from .._repository.checks.batch import CheckResult, Share, check_backups
-from .._repository.checks.reader import BackupReader, Query, RepositoryReader
+from .._repository.checks.reader import BackupReader, Opener, Query, RepositoryReader, lone_backup
 from .._repository.checks.records import checked_json, drilled_json, last_drill
-from .._repository.checks.summary import account_in
+from .._repository.checks.summary import account_in, describe_set
 from .._repository.errors import PathError
 from .._repository.expiry import Expiry
 from .._repository.local.damage import with_empty_warning
 from .._repository.local.directory import looks_like_backup, normal_path
 from .._repository.local.safety import is_safety_backup
 from .._repository.local.set_file import Member
-from .._repository.local.sets import LATEST
+from .._repository.local.sets import LATEST, BackupSet, in_ns
 from .._repository.local.wrong_path import (
     REPOSITORY,
     SETS,
@@ -40,9 +43,10 @@ from .._repository.local.wrong_path import (
     no_sets,
     wrong_path_error,
 )
-from .._repository.manifest import Manifest
-from .._repository.window import restorable
-from .argspec import OPENS, PROGRESS, ArgumentSpec
+from .._repository.manifest import Manifest, load_manifest
+from .._repository.selection import Selector
+from .._repository.window import continuous_history, describe_window, restorable
+from .argspec import OPENS, PROGRESS, ArgumentSpec, named
 from .module import Context, Outcome
 from .shared.sentences import backups_sentence, sets_sentence
 from .shared.sets import Selection, account_directories, describe, membership
@@ -58,6 +62,9 @@ BACKUP_INFO = ArgumentSpec(
         "as_of": {"type": "str"},
         "newest_only": {"type": "bool", "default": False},
         "recovery_window": {"type": "bool", "default": False},
+        "timeline": {"type": "bool", "default": False},
+        "streams": {"type": "list", "elements": "str", "default": ["*"]},
+        "exclude": {"type": "list", "elements": "str", "default": []},
         **OPENS,
         **PROGRESS,
     }
@@ -94,6 +101,9 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     )
     if query.window and query.set != LATEST:
         raise OptionsError("recovery_window requires set: latest. To inspect all backups, omit both options.")
+    streams, exclude = named(params), params["exclude"]
+    if not params["timeline"] and (streams != ("*",) or exclude):
+        raise OptionsError("streams and exclude select the streams of the timeline. Set timeline: true, or omit them.")
     found = Selection(params, query, lambda given: local_backups(given, query))
     try:
         backups = found.backups()
@@ -104,8 +114,11 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     finally:
         found.flush()
     # What the command line leaves for a stream in memory is passed over, unless it is all there is.
-    named = any(row.entry["stream"] for row in rows)
-    listed, of_reader = [row.passed if named else row.entry for row in rows], {one: one.sets() for one in found.readers}
+    has_streams = any(row.entry["stream"] for row in rows)
+    listed, of_reader = (
+        [row.passed if has_streams else row.entry for row in rows],
+        {one: one.sets() for one in found.readers},
+    )
     path, sets = found.path, [entry for own in of_reader.values() for entry in own]
     opened = all(one.opens for one in found.readers)
     empty = opened and not listed
@@ -120,9 +133,14 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     }
     if level == "full":
         values["checked"] = sum(one["level"] == level for one in listed)
-    warnings = [*found.warnings, *found.lost]
+    warnings: list[Note] = []
+    if params["timeline"]:
+        values |= _timeline(of_reader, rows, (streams, exclude), warnings, stop)
+    warnings += [*found.warnings, *found.lost]
     warnings += [Note("no_backup", f"No backups found in {path}.", cause="empty")] if empty else []
     sentence = backups_sentence(path, listed, level) if opened else sets_sentence(path, sets)
+    if params["timeline"]:
+        sentence += f" The timeline has {count(len(values['timeline']), 'event')}."
     if closed := [one for one in found.lost if one.cause == "set_unusable"]:
         sentence = f"Cannot open {count(len(closed), 'backup set')} in {path}. {closed[0]}"
     return Outcome(False, values, warnings=tuple(warnings), sentence=sentence)
@@ -189,13 +207,65 @@ def _restorable(query: Query, rows: t.Sequence[_Row], sets: t.Mapping[Repository
     with_history = sets if query.window or not query.selects else {}
     found: dict[str, list[t.Iterable[tuple[Manifest, Member]]]] = {}
     for reader, own in with_history.items():
-        account = own[-1]["account"] if own else account_in(reader.repository.address, None)
-        found.setdefault(account, []).append(reader.history(window=query.window))
+        found.setdefault(_account(reader, own), []).append(reader.history(window=query.window))
     for row in rows:
         if row.times and not (row.reader in with_history and "set" in row.entry):
             member = Member("current", current_at=row.entry.get("current_at") or "")
             found.setdefault(row.entry.get("account_name") or row.times.account, []).append([(row.times, member)])
     return [one for account in sorted(found) for one in restorable(account, itertools.chain(*found[account]))]
+
+
+def _account(reader: RepositoryReader, sets: t.Sequence[Json]) -> str:
+    return str(sets[-1]["account"]) if sets else account_in(reader.repository.address, None)
+
+
+def _timeline(
+    sets: t.Mapping[RepositoryReader, list[Json]],
+    rows: t.Sequence[_Row],
+    selected: tuple[t.Sequence[str], t.Sequence[str]],
+    warnings: list[Note],
+    stop: t.Callable[[], bool],
+) -> Json:
+    """The results of the option timeline, for each repository and each backup outside of one. Adds to `warnings`."""
+    from .._repository.timeline.search import Search  # noqa: PLC0415  few runs need it, and it loads slowly
+
+    histories: list[tuple[str, list[Opener], RepositoryReader | None]] = [
+        (_account(reader, own), reader.openers(), reader) for reader, own in sets.items()
+    ]
+    for row in rows:
+        if row.times and row.reader not in sets and (manifest := load_manifest(row.entry["path"])):
+            account = row.entry.get("account_name") or manifest.account
+            histories.append((account, [functools.partial(lone_backup, row.entry["path"], manifest)], None))
+    found: Json = {"timeline": [], "ambiguous_removals": [], "recovery_windows": []}
+    names = set[str]()
+    for account, openers, reader in histories:
+        with meter.waiting(f"Reading the timeline of {account}"):
+            search = Search(openers, *selected, stop)
+            if reader and (finished := reader.finished_sets()):
+                found["recovery_windows"].append({"account": account, **_window(reader, finished, search.current)})
+        events, ambiguous = search.results(account)
+        found["timeline"] += events
+        found["ambiguous_removals"] += ambiguous
+        warnings += search.warnings
+        names |= search.names
+    found["timeline"].sort(key=lambda one: in_ns(one["to"]))
+    warnings += Selector(names, *selected).warnings("stream with a timeline")
+    return found
+
+
+def _window(reader: RepositoryReader, sets: t.Sequence[BackupSet], current: t.Mapping[str, str]) -> Json:
+    """An entry of `recovery_windows`. `current`: as in `describe_window`, for the selected streams."""
+    described = [describe_set(one, False) for one in sets]
+    history = reader.history(window=True) if any(one["continuous"] for one in described) else ()
+    window = describe_window(described, (one for one in history if one[0].stream in current), current)
+    times = [time for one in sets for time in (one.finished_ns, *(span.first for span in continuous_history([one])))]
+    newest = max(sets[-1].finished_ns, *(in_ns(one) for one in current.values() if one), 0)
+    return {
+        "sets": len(sets),
+        "oldest": time_text(min(times)),
+        "newest": time_text(newest),
+        "continuous": window["recovery_window"],
+    }
 
 
 def check_share(params: t.Mapping[str, t.Any]) -> Share:

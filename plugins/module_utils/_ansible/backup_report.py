@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import errno
 import json
 import os
@@ -15,16 +14,20 @@ import typing as t
 
 from .._base.files import REPORT, FileError, make_directories, read_bytes, replace_file
 from .._base.lookup import is_dir, subdirectories
+from .._base.notes import Note
+from .._base.threads import in_thread
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._render.overview import Limits, make_overview
 from .._render.repository_page import markdown, page, verdict
+from .._render.timeline import is_notable
 from .._repository.checks.overview import Overview
-from .._repository.checks.reader import Query
+from .._repository.checks.reader import Query, RepositoryReader
 from .._repository.errors import PathError
 from .._repository.local.directory import looks_like_backup, normal_path, os_errors, path_error
 from .._repository.local.sets import holds_sets
 from .._repository.local.wrong_path import REPOSITORY, SETS, STREAMS, kind, wrong_path_error
+from .._repository.repository import Stop
 from .._repository.window import describe_window
 from .argspec import OPENS, ArgumentSpec, positive
 from .module import Context, Outcome
@@ -53,12 +56,14 @@ async def backup_report(context: Context) -> Outcome:
     dest = normal_path(params["dest"])
     if not dest.endswith(_SUFFIX) or dest == _SUFFIX:
         raise OptionsError(f"dest must be a file name that ends in {_SUFFIX}, not {params['dest']}.")
-    return await asyncio.get_running_loop().run_in_executor(None, _report, params, dest, context.check_mode)
+    return await in_thread(lambda stop: _report(params, dest, context.check_mode, stop))
 
 
-def _report(params: t.Mapping[str, t.Any], dest: str, check: bool) -> Outcome:
+def _report(params: t.Mapping[str, t.Any], dest: str, check: bool, stop: Stop) -> Outcome:
     limits = Limits(params["max_age"], params["max_unverified"], time.time())
-    overview = overview_of(open_accounts(params), title=params["title"], limits=limits)
+    found = open_accounts(params)
+    overview = overview_of(found, title=params["title"], limits=limits)
+    warnings = [note for one in zip(found.readers, overview["accounts"]) for note in _add_timeline(*one, stop)]
     stem = dest[: -len(_SUFFIX)]
     files = {
         f"{stem}.json": json.dumps(overview, sort_keys=True) + "\n",
@@ -85,7 +90,18 @@ def _report(params: t.Mapping[str, t.Any], dest: str, check: bool) -> Outcome:
         "problems": overview["problems"],
     }
     sentence = report_sentence(dest, values["sentence"], changed=bool(changed), check=check)
-    return Outcome(bool(changed), values, diff=diff, sentence=sentence)
+    return Outcome(bool(changed), values, diff=diff, warnings=tuple(warnings), sentence=sentence)
+
+
+def _add_timeline(reader: RepositoryReader, account: Json, stop: Stop) -> list[Note]:
+    """Add the events to an account of the overview, unless the run lacks its key. Returns warnings."""
+    from .._repository.timeline.search import Search  # noqa: PLC0415  the metrics do without it, and it loads slowly
+
+    if account.get("encrypted"):
+        return []
+    search = Search(reader.openers(), ("*",), (), stop)
+    account["timeline"] = list(filter(is_notable, search.results(account["account"])[0]))
+    return [*search.warnings, *reader.warnings]
 
 
 def open_accounts(params: t.Mapping[str, t.Any]) -> Selection:

@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import functools
 import typing as t
 
@@ -22,15 +21,17 @@ from .._nats.session import Session
 from .._repository.errors import RestoreError
 from .._repository.local.directory import normal_path
 from .._repository.repository import Repository
+from .._repository.window import HISTORY_MISSING
 from .._restore.keys.plan import WRITES, KeyOptions, Status
 from .._restore.keys.report import MOST_LISTED, Report
 from .._restore.keys.run import KeyRestore, look
 from .._restore.keys.spool import Spool
 from .argspec import CRITICAL, OPENS, PROGRESS, ArgumentSpec, critical
 from .module import Context, Outcome
-from .shared.bucket_backup import bucket_source, read_backup
+from .shared.one_backup import Wanted, read_backup, source_of
 from .shared.restore import RESTORE
 from .shared.restore_source import AccountSource, StreamSource, restoring
+from .shared.selection import check_subject
 from .shared.sentences import names
 
 KV_RESTORE = ArgumentSpec(
@@ -54,7 +55,7 @@ async def kv_restore(context: Context) -> Outcome:
     """The work of jetstream_kv_restore."""
     options = _options(context.params)
     async with Session(context.connection) as session:
-        info, source = await look(session, options), bucket_source(context.params)
+        info, source = await look(session, options), source_of(context.params, stream_of(options.bucket))
         work = functools.partial(_restore, context, session, info, options, source)
         return await restoring(context, source.address, work)
 
@@ -70,8 +71,12 @@ async def _restore(
     check = context.check_mode
     with contextlib.closing(Spool(options.temp_path or temporary_directory())) as spool:
         restore = KeyRestore(session, options, info, spool, repository)
-        found = await read_backup(repository, source, options, restore.moment.read_backup)
-        restore.notes += found.warnings
+        wanted = Wanted(stream_of(options.bucket), options.bucket, options.moment_ns)
+        found = await read_backup(repository, source, wanted, restore.moment.read_backup)
+        restore.notes += found.skipped
+        # The live bucket and the next backup can have the missing history. The restore warns unless they do.
+        if found.behind and found.behind.cause != HISTORY_MISSING:
+            restore.notes.append(found.behind.warning(wanted.stream, f"bucket {options.bucket}"))
         await restore.read_bucket()
         if found.later and not (restore.moment.exact or restore.moment.covered):
             await _read_later(repository, found.later, options, restore)
@@ -110,9 +115,7 @@ def _options(params: t.Mapping[str, t.Any]) -> KeyOptions:
     if not params["keys"]:
         raise OptionsError("keys is empty. List at least one key, or omit the option to select all keys.")
     for key in params["keys"]:
-        tokens = key.split(".")
-        if not all(tokens) or ">" in tokens[:-1] or any(character.isspace() for character in key):
-            raise OptionsError(f"keys: {key!r} is not a valid key. The wildcards are * for one token and > at the end.")
+        check_subject("keys", key, "key")
         if key.startswith(f"{prefix_of(params['bucket'])}."):
             raise OptionsError(f"keys: {key!r} is a subject. Specify only the key: {key.split('.', 2)[2]!r}.")
     return KeyOptions(
@@ -132,7 +135,9 @@ async def _read_later(repository: Repository, name: str, options: KeyOptions, re
     """Read the first set after the moment. It can only add what is known, so the run goes on without it."""
     later = AccountSource(repository.address, name)
     try:
-        await read_backup(repository, later, dataclasses.replace(options, moment_ns=None), restore.moment.read_later)
+        await read_backup(
+            repository, later, Wanted(stream_of(options.bucket), options.bucket), restore.moment.read_later
+        )
     except NatsError as exc:
         if exc.error not in ("stream_not_found", "nothing_restored"):
             text = (

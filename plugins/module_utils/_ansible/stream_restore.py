@@ -29,7 +29,7 @@ from .._restore.renamed_bucket import notes_on_name
 from .._restore.stream import restore_stream
 from .argspec import OPENS, ArgumentSpec
 from .module import Context, Outcome
-from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder, unmatched_subjects
+from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, selection_warnings, stray_finder
 from .shared.restore_source import StreamSource, local_path, restoring, stream_address
 from .shared.sentences import restore_sentence
 
@@ -77,7 +77,7 @@ async def _restore(context: Context, path: str, options: RestoreOptions) -> Outc
         result.changed,
         values,
         diff=restore_diff([result]),
-        warnings=(*unmatched_subjects([result], options.selection), *result.warnings, *plain, *notes),
+        warnings=(*selection_warnings([result], options.selection), *result.warnings, *plain, *notes),
         sentence=restore_sentence([result], context.took),
     )
 

@@ -35,9 +35,12 @@ _LARGE = (
 _NAMES = (
     *("name", "stream", "stream_name", "consumer", "bucket", "account", "into", "server", "peer", "preferred"),
     *("cluster", "domain", "origin_domain", "deliver_group", "deliver_subject", "filter_subject", "src", "dest"),
+    "key",
 )
 _FREE_TEXTS = ("description", "reason", "title")
 _SUBJECTS = ("subjects", "exclude_subjects", "filter_subjects", "keys")
+#: Commas and spaces are part of their entries.
+_CONTENT = ("headers", "exclude_headers", "payload_match", "exclude_payload_match")
 #: The entries of these lists are written `ACCOUNT > STREAM`.
 _LABELS = ("given_up", "replace_confirm")
 
@@ -106,6 +109,8 @@ class _Reader:
             ]
         if name == "tls_first" or kind == "bool" or option.get("choices"):
             return _spelled(name, option, value, label)
+        if kind == "list" and name in _CONTENT:
+            return _content_filters(name, value, label)
         if kind == "list" and option.get("elements") != "dict":
             return _list(name, value, label)
         if unit := unit_of(name, option):
@@ -209,6 +214,22 @@ def _list(name: str, value: t.Any, label: str) -> t.Any:
         return [part for one in found for part in (_words(one) if isinstance(one, str) else [one])]
     if name in _LABELS:
         return [" > ".join(part.strip() for part in str(one).rsplit(">", 1)) for one in found]
+    return found
+
+
+def _content_filters(name: str, value: t.Any, label: str) -> list[str]:
+    """Headers or regular expressions. YAML reads `Name: value` as a dictionary, and `[a-z]` as a list."""
+    found = []
+    for one in value if isinstance(value, list) else [value]:
+        is_header = name.endswith("headers")
+        for parts in one.items() if is_header and isinstance(one, dict) else [(one,)]:
+            for part in parts:
+                if isinstance(part, (bool, float)):
+                    raise InputError(f"{unquoted(part, label)} Quote the value.")
+                if not isinstance(part, (str, int)) or not (part != "" or len(parts) > 1):
+                    raise InputError(f"{label} has an entry that is empty or not a string. Quote it, or remove it.")
+            text = ":".join(map(str, parts))
+            found += values.entries(text) or [text] if is_header and ":" not in text else [text]
     return found
 
 

@@ -43,6 +43,18 @@ svg{display:block;width:100%;height:4rem;margin:.3rem 0}
 polyline{fill:none;stroke:var(--accent);stroke-width:1.5;vector-effect:non-scaling-stroke}
 polygon{fill:var(--accent);opacity:.15}
 figure small{display:flex;justify-content:space-between;color:var(--dim);font-size:.75rem}
+.window{margin:.6rem 0}.window figcaption{flex-wrap:wrap;margin-bottom:.3rem}
+.lane{display:grid;grid-template-columns:minmax(5rem,16%) 1fr;gap:.8rem;align-items:center;padding:.2rem .4rem .2rem 0}
+.lane b{font-size:.85rem;overflow-wrap:anywhere}.lane small{gap:1rem}.lane small span+span{text-align:right}
+.lane>span{position:relative;height:1.3rem;background:var(--head)}
+.window i{position:absolute;top:0;bottom:0;min-width:3px;print-color-adjust:exact;-webkit-print-color-adjust:exact}
+.window .range{background:var(--good);opacity:.4}
+.window .gap{background:repeating-linear-gradient(135deg,var(--warn) 0 3px,var(--card) 3px 6px)}
+.window .event{inset:50% auto auto;width:.7rem;height:.7rem;margin:-.35rem;border-radius:50%;background:var(--accent);
+outline:1.5px solid var(--card)}
+.window .loss{border-radius:0;rotate:45deg;background:var(--bad)}
+.key{display:flex;flex-wrap:wrap;gap:0 .9rem}
+.window .key i{position:static;display:inline-block;width:.7rem;height:.7rem;margin:0 .35rem 0 0}
 .wide{overflow-x:auto;background:var(--card);border:1px solid var(--line);border-radius:.4rem}
 table{border-collapse:collapse;width:100%;font-variant-numeric:tabular-nums}
 th,td{padding:.35rem .6rem;text-align:left;border-bottom:1px solid var(--line);white-space:nowrap;vertical-align:top}

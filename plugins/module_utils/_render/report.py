@@ -26,6 +26,11 @@ TABLES = {
     "plan": ("Plan", ("step", "object", "reason", "effect")),
     "results": ("Results", ("step", "object", "status", "detail", "seconds")),
 }
+#: The same for the tables that a report can have in its `details`.
+DETAILS = {
+    "recovery_window": ("Recovery window", ("account", "oldest", "newest", "detail")),
+    "timeline": ("Timeline", ("time", "object", "event", "recovery_point", "detail")),
+}
 _LISTS = {"warnings": "Warnings", "evidence": "Facts", "next": "Next steps"}
 _GLOBAL = re.compile(r"(?<![\w$])\$G\b")
 
@@ -55,11 +60,19 @@ def markdown(report: t.Mapping[str, t.Any]) -> str:
     for name in ("lost", "warnings", "next", "plan", "results", "evidence"):
         if report[name]:
             lines += ["", *(_table(name, report[name]) if name in TABLES else _list(name, report[name]))]
+    for name, (title, columns) in DETAILS.items():
+        if rows := detail_rows(report, name):
+            lines += ["", f"## {title}", "", *_rows(rows, columns)]
     if report["streams"]:
         lines += ["", "## Streams", "", *_rows(report["streams"], tuple(_columns(report["streams"])))]
     for sentence in about_names(lines):
         lines += ["", sentence]
     return "\n".join(lines) + "\n"
+
+
+def detail_rows(report: t.Mapping[str, t.Any], name: str) -> list[Json]:
+    """The rows of one of the `DETAILS`."""
+    return list((report.get("details") or {}).get(name) or ()) if report["verb"] == "history" else []
 
 
 def _columns(entries: t.Sequence[Json]) -> t.Iterable[str]:

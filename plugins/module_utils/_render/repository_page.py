@@ -14,13 +14,15 @@ from .._base.text import count, duration, is_or_are, size, time_ranges
 from .document import document, moment, table, text
 from .escaped import code, inline
 from .overview import length, seconds, taken
-from .report import about_names
+from .report import DETAILS, about_names
+from .timeline import chart, event_row, window_summary
 
 Json = dict[str, t.Any]
 #: Sets with a column of their own; older ones are counted.
 COLUMNS = 14
 # The ranges and gaps that are shown for a stream. The JSON file has all of them.
 _RANGES = 5
+_EVENTS = 20
 _MARKS = {
     "new": ("●", "", "new data"),
     "same": ("○", "dim", "unchanged since the previous set"),
@@ -143,8 +145,8 @@ def _account(account: Json) -> str:
 
 
 def _window(account: Json) -> str:
-    summary, rows = _window_summary(account), _window_rows(account)
-    if not (summary or rows):
+    summary, rows, drawn, events = _window_summary(account), _window_rows(account), chart(account), _events(account)
+    if not (summary or rows or drawn or events):
         return ""
     head = "<tr><th>Stream</th><th>Restorable</th><th>Gaps</th></tr>"
     cells = (
@@ -153,15 +155,31 @@ def _window(account: Json) -> str:
         + "</tr>"
         for name, *columns in rows
     )
-    return f"<h3>Point-in-time restore</h3><p>{text(summary)}</p>{table(head, cells) if rows else ''}"
+    parts = [f"<p>{text(summary)}</p>" if summary else "", drawn, table(head, cells) if rows else ""]
+    return f"<h3>Point-in-time restore</h3>{''.join(parts)}{_timeline(events)}"
+
+
+def _events(account: Json) -> list[Json]:
+    """The rows of the timeline, newest first. Open losses displace other events."""
+    events = [one for one in reversed(account.get("timeline", ())) if one["recovery_point"]]
+    shown = sorted(sorted(range(len(events)), key=lambda at: events[at]["loss"] != "open")[:_EVENTS])
+    return [{**event_row(events[at]), "object": events[at]["stream"]} for at in shown]
+
+
+def _timeline(rows: t.Sequence[Json]) -> str:
+    head = "<tr><th>Time</th><th>Stream</th><th>Event</th><th>Recovery point before it</th><th>Detail</th></tr>"
+    cells = (
+        f'<tr><td>{text(row["time"])}</td><td>{text(row["object"])}</td><td class="{"bad" * row["open_loss"]}">'
+        f'{text(row["event"])}</td><td data-label="Recovery point"><code>{text(row["recovery_point"])}</code></td>'
+        f'<td class="text">{text(row["detail"])}</td></tr>'
+        for row in rows
+    )
+    return f"<h3>Recent events</h3>{table(head, cells, 'stack')}" if rows else ""
 
 
 def _window_summary(account: Json) -> str:
-    if not (window := account.get("recovery_window")):
-        return ""
-    gaps = f"{count(len(window['gaps']), 'gap')} of {duration(sum(map(length, window['gaps'])))} in total"
-    known = "Listing its gaps requires a key" if account.get("encrypted") else gaps if window["gaps"] else "No gaps"
-    return f"Recovery window: {time_ranges([window])}. {known}."
+    window = account.get("recovery_window")
+    return f"Recovery window: {window_summary(window, gaps_known=not account.get('encrypted'))}" if window else ""
 
 
 def _window_rows(account: Json) -> list[tuple[str, list[str], list[str]]]:
@@ -314,6 +332,8 @@ def markdown(overview: Json) -> str:
         lines += ["", summary] if (summary := _window_summary(account)) else []
         if rows := [(name, "; ".join(ranges), "; ".join(gaps)) for name, ranges, gaps in _window_rows(account)]:
             lines += ["", *_table(("stream", "restorable", "gaps"), rows)]
+        if events := [[row[key] for key in DETAILS["timeline"][1]] for row in _events(account)]:
+            lines += ["", *_table(("time", "stream", "event", "recovery point before it", "detail"), events)]
     for sentence in _about_names(overview):
         lines += ["", sentence]
     return "\n".join(lines) + "\n"

@@ -10,7 +10,7 @@ import typing as t
 
 from .._base.text import count, count_of, duration
 from .document import document, moment, table, text
-from .report import TABLES, about_names, holds_numbers
+from .report import DETAILS, TABLES, about_names, detail_rows, holds_numbers
 
 Json = dict[str, t.Any]
 #: Rows of a table. A run can have ten thousand tasks. The first ones and the failed ones are enough.
@@ -59,6 +59,7 @@ def _report(host: str, report: Json) -> str:
     if report["next"]:
         parts.append(f"<h3>Next steps</h3><pre>{text_lines(report['next'])}</pre>")
     parts += [_entries(*TABLES[name], report[name]) for name in ("plan", "results")]
+    parts += [_entries(*table, detail_rows(report, name)) for name, table in DETAILS.items()]
     parts.append(_list("Facts", report["evidence"]))
     return "\n".join(part for part in parts if part)
 

@@ -11,7 +11,7 @@ import typing as t
 
 from .._base import text
 from .._base.text import shown
-from .report import NO_OBJECT, TABLES, Json, about_names, as_text, only_perhaps
+from .report import DETAILS, NO_OBJECT, TABLES, Json, about_names, as_text, detail_rows, only_perhaps
 from .table import WIDTH, Column, before_command, table
 
 #: The most rows of a table on a terminal, and the most warnings or facts. A plan has a limit of its own.
@@ -90,7 +90,11 @@ def _sections(report: t.Mapping[str, t.Any]) -> list[_Section]:
             [_result(entry) for entry in report["results"] if entry["status"] not in _FINDINGS],
         ),
     ]
-    return sorted((one for one in sections if one.rows), key=lambda one: not any(row.severe for row in one.rows))
+    sections.sort(key=lambda one: not any(row.severe for row in one.rows))
+    for name, (title, keys) in DETAILS.items():
+        columns = (*(Column(_words(key)) for key in keys[:-1]), _DETAIL)
+        sections.append(_Section(title, columns, [_detail(row, keys) for row in detail_rows(report, name)]))
+    return [one for one in sections if one.rows]
 
 
 def _selected(rows: t.Sequence[_Row], most: int | None) -> tuple[list[list[str]], list[str]]:
@@ -183,6 +187,12 @@ def _result(entry: Json) -> _Row:
     bad, took = status.startswith(_BAD), text.duration(seconds) if seconds >= 1 else ""
     step, name = _words(entry["step"]), as_text(entry["object"])
     return _Row((step, name, status.upper() if bad else status, took, as_text(entry["detail"])), status, bad)
+
+
+def _detail(row: Json, keys: t.Sequence[str]) -> _Row:
+    loss = bool(row.get("open_loss"))
+    cells = (row[key].upper() if loss and key == "event" else row[key] for key in keys)
+    return _Row(tuple(cells), row.get("event", "account"), loss)
 
 
 def _words(text: t.Any) -> str:

@@ -78,7 +78,7 @@ class RestoreResult:
     pinned: tuple[Note, ...] = ()
     relaxed: tuple[Json, ...] = ()
     selected: Json | None = None
-    #: The entries of subjects and exclude_subjects that match none of its messages.
+    #: The filters of the selection that match none of its messages.
     unmatched: frozenset[str] = frozenset()
     before: Json = dataclasses.field(default_factory=dict)
     after: Json = dataclasses.field(default_factory=dict)

@@ -40,11 +40,20 @@ class Span(t.NamedTuple):
 
 def span_of(manifest: Manifest, member: Member | None = None) -> Span:
     """The times that a backup restores. It lasts for as long as its set's `member` found the stream unchanged."""
-    # Before 1.3.0, only the recovery points of a chain had server time. They reveal a host whose clock was fast.
-    fast = max(0, in_ns(manifest.started_at) - manifest.recovery_ns)
-    last = max(manifest.recovery_ns, in_ns(member.current_at) - fast if member and member.current_at else 0)
+    fast = host_ahead(manifest)
+    last = confirmed_until(manifest.recovery_ns, fast, member)
     exact = manifest.chain is None or manifest.config.get("retention", "limits") == "limits"
     return Span(min(in_ns(manifest.since) - fast, last), last, exact)
+
+
+def host_ahead(manifest: Manifest) -> int:
+    """Before 1.3.0, only the recovery points of a chain had server time. They reveal a host whose clock was fast."""
+    return max(0, in_ns(manifest.started_at) - manifest.recovery_ns)
+
+
+def confirmed_until(recovery_ns: int, fast: int, member: Member | None) -> int:
+    """The last time that a backup restores. `fast`: from `host_ahead`."""
+    return max(recovery_ns, in_ns(member.current_at) - fast if member and member.current_at else 0)
 
 
 class Behind(t.NamedTuple):

@@ -264,10 +264,7 @@ class AccountRestoreOptions:
 
     def of(self, name: str, *, increments: bool) -> RestoreOptions:
         """The options of one stream. `increments`: whether its backup has some."""
-        selection = self.stream.selection
-        if increments and name in self.held and self.until_ns is not None:
-            until_ns = min(self.until_ns, selection.until_ns or self.until_ns)
-            selection = dataclasses.replace(selection, until_ns=until_ns)
+        selection = self.stream.selection.as_of(self.until_ns if increments and name in self.held else None)
         applies = self.on_conflict_streams is None or name in self.on_conflict_streams
         on_conflict = self.stream.on_conflict if applies else "fail"
         return dataclasses.replace(self.stream, selection=selection, origins=False, on_conflict=on_conflict)

@@ -47,14 +47,14 @@ def _nothing_selected(results: t.Sequence[RestoreResult], selection: Selection) 
     parts = [result.selected for result in results if result.selected is not None]
     if not parts or any(part["messages"] for part in parts) or not any(part["of_messages"] for part in parts):
         return None
-    if not selects_messages(selection):
+    if not selection.is_partial:
         return None
     total = sum(part["of_messages"] for part in parts)
     remedy = "Every restored stream is empty. Correct these options, and set on_conflict to replace."
     if any(result.merge is not None for result in results):
         remedy = "The live messages are unchanged. Correct these options."
     return RestoreError(
-        "No messages were restored: subjects, exclude_subjects, since and until match nothing in the backups "
+        f"No messages were restored: {_options_of(selection)} and until match nothing in the backups "
         f"({count(total, 'message')}). {remedy}",
         error="nothing_selected",
     )
@@ -62,19 +62,17 @@ def _nothing_selected(results: t.Sequence[RestoreResult], selection: Selection) 
 
 def require_selected(stream: str, selection: Selection, summary: Json) -> None:
     """Refuse options that select no message of the backup. Raises RestoreError."""
-    if summary["messages"] or not summary["of_messages"] or not selects_messages(selection):
+    if summary["messages"] or not summary["of_messages"] or not selection.is_partial:
         return
     raise RestoreError(
-        f"Cannot restore stream {stream}: subjects, exclude_subjects, since and until match nothing in the backup "
+        f"Cannot restore stream {stream}: {_options_of(selection)} and until match nothing in the backup "
         f"({count(summary['of_messages'], 'message')}). Nothing was restored. Correct these options.",
         error="nothing_selected",
     )
 
 
-def selects_messages(selection: Selection) -> bool:
-    """Whether the options select messages. `until` alone selects a time, when the stream may have been empty."""
-    since = selection.since_seq is not None or selection.since_ns is not None
-    return bool(selection.subjects or selection.exclude or since)
+def _options_of(selection: Selection) -> str:
+    return ", ".join(("subjects, exclude_subjects", *dict.fromkeys(one.option for one in selection.content), "since"))
 
 
 def no_backup_there(path: str, address: str, described: SetFile | None) -> PathError:

@@ -32,8 +32,12 @@ def with_recovery_point(result: RestoreResult, requested: int | None, behind: Be
         result = dataclasses.replace(result, warnings=(*result.warnings, behind.warning(result.stream)))
     if requested is None:
         return result
-    reached = min([requested, *(in_ns(one) for one in (result.recovery_point, behind and behind.reached) if one)])
-    return dataclasses.replace(result, recovery_point=time_text(reached))
+    return dataclasses.replace(result, recovery_point=reached(requested, result.recovery_point, behind))
+
+
+def reached(requested: int, complete: str, behind: Behind | None) -> str:
+    """The `recovery_point` of a result. `complete`: from `complete_until`."""
+    return time_text(min([requested, *(in_ns(one) for one in (complete, behind and behind.reached) if one)]))
 
 
 def complete_until(snapshot: ChainSnapshot, lies: Json) -> str:

@@ -135,7 +135,7 @@ class Renaming:
 
     def as_given(self, filters: t.Container[str], selection: Selection) -> frozenset[str]:
         """These renamed filters as the user wrote them in `selection`."""
-        return frozenset(one for one in (*selection.subjects, *selection.exclude) if self.subject(one) in filters)
+        return frozenset(one for one in selection.filters if self.subject(one) in filters)
 
     def in_old_terms(self, written: Rewritten, selection: Selection) -> Rewritten:
         """What was found in renamed messages, to be held against the backup's manifest and the user's `selection`."""

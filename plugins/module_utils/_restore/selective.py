@@ -22,12 +22,12 @@ from .._nats.release_lines import Line
 from .._repository.checks.backup import Backup
 from .._repository.errors import InvalidBackupError, RestoreError
 from .._repository.local.chain import chained, lies_between, manifest_of, open_messages, selection_in, summed
+from .._repository.local.messages import differences, require_readable
 from .._repository.local.open_data import lasting_path, open_data, require_digest
 from .._repository.manifest import ConsumerRecord, up_to
 from .._repository.results import RestoreResult
-from .._snapshot.check.consistency import rebuilt_problems
 from .._snapshot.errors import FormatError
-from .._snapshot.report import ERROR, PROBLEMS, Problem, SnapshotConsumer, SnapshotReport
+from .._snapshot.report import ERROR, PROBLEMS, SnapshotConsumer, SnapshotReport
 from .._snapshot.rewrite.stream_meta import StreamMeta
 from .delivery import notes_on_doubts
 from .errors import require_selected
@@ -153,7 +153,7 @@ class Part:
                         cause=one.id,
                         stream=result.stream,
                     )
-                    for one in _differences(whole, self.archive)
+                    for one in differences(whole, self.archive)
                     if one.severity != ERROR
                 ),
                 *notes_on_moment(result.stream, lies),
@@ -226,11 +226,6 @@ def _rewritten(
         return _rewritten_from(lasting_path(descriptor, job.backup.data), job, meta, file, stop)
 
 
-def _differences(backup: Backup, snapshot: Snapshot) -> list[Problem]:
-    """What the quick check could not compare, because the snapshot's index is older than its messages."""
-    return rebuilt_problems(snapshot.state, backup.config, backup.state) if snapshot.rebuilt else []
-
-
 def _rewritten_from(
     data: str, job: RestoreJob, meta: StreamMeta | None, file: t.Any, stop: t.Callable[[], bool]
 ) -> tuple[Snapshot, Rewritten]:
@@ -240,16 +235,7 @@ def _rewritten_from(
 
     backup, options = job.backup, job.options
     try:
-        snapshot = open_messages(backup, data, options.selection.until_ns, stop)
-        if not snapshot.knows_deleted:
-            raise RestoreError(
-                f"Backup {backup.address} has no index, so deleted messages cannot be identified. Restore the entire "
-                "stream under its original name. The server then rebuilds the index.",
-                error="index_unreadable",
-            )
-        for problem in _differences(backup, snapshot):
-            if problem.severity == ERROR:
-                raise FormatError(problem.id, problem.message, problem.place)
+        snapshot = require_readable(backup, open_messages(backup, data, options.selection.until_ns, stop))
         snapshot = whole_snapshot(snapshot, backup, stop)
         snapshot = options.edit(snapshot) if options.edit else snapshot
         selection = selection_in(snapshot, options.selection)

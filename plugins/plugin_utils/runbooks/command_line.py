@@ -57,7 +57,7 @@ _DEFAULTS = {
 }
 _SSHPASS = re.compile(r"(sshpass\s+-p\s*)\S+")
 _WORD = r"""(?:'[^']*'|"[^"]*"|[^\s'"])+"""
-_COMMAND = re.compile(rf"{re.escape(PLAYBOOK)}(?P<verb>[a-z_]+)(?P<given>(?: -e {_WORD})*)")
+_COMMAND = re.compile(rf"{re.escape(PLAYBOOK)}(?P<verb>[a-z_]+)(?P<given>(?: -e {_WORD})*)(?P<check> --check)?")
 _AD_HOC = re.compile(r"""ansible localhost (-m natsops\.jetstream\.\w+) -a ('(?:[^']|'"'"'|'\\'')*')?""")
 # The options with which such a command opens an object store. Ansible fills them in, so no report has a secret.
 _OPENS = {
@@ -79,8 +79,8 @@ HIDDEN = "HIDDEN"
 _SHARED = ("repository", "accounts", "system", "reports", "identity_file", "identity_command", "fetch_path")
 # These mean the same in the runbooks about two sites, and in assess.
 _OF_SITES = ("site", "origin")
-_WITH_PATH = ("assess", "backup", "drill", "restore", "verify")
-_WITH_PAST = ("cluster_loss", "drill", "restore", "verify")
+_WITH_PATH = ("assess", "backup", "drill", "history", "restore", "verify")
+_WITH_PAST = ("cluster_loss", "drill", "history", "restore", "verify")
 _CONSENT = re.compile("_confirm|(?:^|_)accept_(?!warnings)")
 _NOTE = f"# Replace {HIDDEN} with your own values."
 
@@ -201,7 +201,9 @@ def _completed(match: re.Match[str], call: Call) -> str:
         given = _variables(words)
     except ValueError:
         return match[0]  # Somebody else wrote this text.
-    return _command(match["verb"], given, call) + match["given"][len(words) :]
+    # A controller's workflow begins with its plan.
+    check = "" if call.controller else match["check"] or ""
+    return _command(match["verb"], given, call) + match["given"][len(words) :] + check
 
 
 def _command(verb: str, given: Json, call: Call) -> str:

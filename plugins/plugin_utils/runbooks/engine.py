@@ -44,6 +44,7 @@ VERBS = (
     "cluster_loss",
     "drill",
     "evacuate",
+    "history",
     "node_loss",
     "quorum_loss",
     "replace_disks",
@@ -61,7 +62,7 @@ VERBS = (
 )
 
 #: These change no stream and no server. They continue after a problem, because a refused backup protects nothing.
-HARMLESS = ("archive", "assess", "backup", "drill", "site_status", "verify")
+HARMLESS = ("archive", "assess", "backup", "drill", "history", "site_status", "verify")
 
 
 class _Problems(t.TypedDict, total=False):

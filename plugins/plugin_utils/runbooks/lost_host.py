@@ -26,7 +26,7 @@ from .report import Json, Report, plain
 
 #: The runbooks that cannot wait for a new backup host.
 _URGENT = (
-    *("assess", "cluster_loss", "node_loss", "quorum_loss", "restore", "salvage"),
+    *("assess", "cluster_loss", "history", "node_loss", "quorum_loss", "restore", "salvage"),
     *("site_failback", "site_failover", "site_status", "site_switch"),
 )
 _OUTPUTS = ("reports", "fetch_path", "safety_path", "save_path")

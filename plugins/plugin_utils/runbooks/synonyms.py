@@ -67,7 +67,7 @@ _OF_PREFIX = {
         "path": "*repository",
         "hosts?": "natsops_hosts",
     },
-    "restore|cluster_loss|verify|drill": {rf"(source|src|from){_DIRECTORY}": "*repository"},
+    "restore|cluster_loss|verify|drill|history": {rf"(source|src|from){_DIRECTORY}": "*repository"},
     "restore|cluster_loss": {
         **{name: f"*options.{name}" for name in ("replicas", "config", "subjects", "since")},
         "cluster|tags?|placement": "*options.placement",

@@ -26,6 +26,7 @@ controller_roles:
       - NATS archive
       - NATS safety backup
       - NATS verify
+      - NATS history
       - NATS restore plan
       - NATS node loss plan
       - NATS quorum loss plan

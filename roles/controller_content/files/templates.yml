@@ -387,6 +387,61 @@ controller_templates:
           type: text
           min: 0
           max: 1024
+  - name: NATS history
+    description: Show the recovery window, and when streams were lost or changed
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/history.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.repository | default('NATS backup repository') }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      common_job: routine
+    survey_enabled: true
+    survey_spec:
+      name: NATS history
+      description: Show the recovery window, and when streams were lost or changed
+      spec:
+        - question_name: Account
+          question_description: Account to show. Empty means all accounts in the repository.
+          variable: history_account_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+        - question_name: Streams
+          question_description: Streams to include in every account, as names or glob patterns. One per line. Defaults to the inventory
+            value, or else *.
+          variable: history_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+        - question_name: Exclude
+          question_description: Streams to exclude, as names or glob patterns. One per line.
+          variable: history_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+        - question_name: As of
+          question_description: Read the object store as it was at this time, for example before an attack. Include the time zone, as
+            in 2026-12-20T12:00:00Z. Requires a versioned S3 bucket.
+          variable: history_as_of_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
   - name: NATS restore
     description: Restore streams
     organization: "{{ controller_content_organization }}"

@@ -59,6 +59,7 @@ VERBS: dict[str, Callable[[Stage], Scene]] = {
     "object_bucket": partial(streams.bucket, module="object_bucket"),
     "delete_bucket": partial(streams.bucket, module="kv_bucket", delete=True),
     "export": files.export,
+    "messages": partial(files.describe, module="backup_messages", name="A.jsonl", stream="A"),
     "metrics": partial(files.describe, module="backup_metrics", name="nats.prom"),
     "report": partial(files.describe, module="backup_report", name="page.html"),
     "runbook_files": files.runbook_files,

@@ -54,15 +54,15 @@ def export(stage: Stage) -> Scene:
     return scene
 
 
-def describe(stage: Stage, module: str, name: str) -> Scene:
-    """The page or the metrics of a repository that has got another set."""
+def describe(stage: Stage, module: str, name: str, **more: str) -> Scene:
+    """The page, the metrics or an export of a repository that has got another set."""
     server, _content = stage.sets(1)
 
     def change() -> None:
         faults.publish(server, "A", 3, 100, "new")
         run("account_backup", **server.connection(), path=stage.account, sets=True)
 
-    return rewrite(stage, module, lambda place: {"path": str(stage.account), "dest": str(place / name)}, change)
+    return rewrite(stage, module, lambda place: {"path": str(stage.account), "dest": str(place / name), **more}, change)
 
 
 def runbook_files(stage: Stage) -> Scene:

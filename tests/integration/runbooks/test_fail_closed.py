@@ -260,6 +260,10 @@ def site_setup(stage):
     yield two_sites(stage, mirrored=False)[1], {}
 
 
+def history(stage):
+    yield one_server(stage)[1], {}
+
+
 def site_status(stage):
     yield two_sites(stage)[1], {}
 

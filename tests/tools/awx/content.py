@@ -121,6 +121,13 @@ TEMPLATES = (
         asks=False,
     ),
     Template("NATS verify", "verify", "Fully verify the latest backups", (ACCOUNT, REPOSITORY), timeout=8 * HOUR),
+    Template(
+        "NATS history",
+        "history",
+        "Show the recovery window, and when streams were lost or changed",
+        (REPOSITORY,),
+        timeout=HOUR,
+    ),
     Template("NATS restore", "restore", "Restore streams", ALL, destructive=True, timeout=8 * HOUR),
     Template(
         "NATS node loss",

@@ -14,7 +14,7 @@ Item = dict[str, Any]
 Problems = list[str]
 # What a job template that only looks, or only adds, runs.
 HARMLESS = {
-    *("archive", "assess", "backup", "drill", "report", "verify", "workflow_failed"),
+    *("archive", "assess", "backup", "drill", "history", "report", "verify", "workflow_failed"),
     *("site_setup", "site_status", "site_sync"),
 }
 

@@ -38,6 +38,7 @@ FIRST = (
     "copies",
     "verify",
     "restore",
+    "messages",
     "repair",
     "kubernetes",
     "sites",

@@ -12,8 +12,6 @@ import typing as t
 
 from ansible.module_utils.basic import env_fallback
 
-from ..._base import values
-from ..._base.choices import InputError
 from ..._base.notes import Note
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
@@ -25,6 +23,7 @@ from ..._restore.send import Upload
 from ..._snapshot.rewrite.selection import Selection
 from ..argspec import CRITICAL, OPENS, OTHER_CONNECTION, PLACEMENT, PROGRESS, critical, positive
 from ..module import Context
+from .selection import SELECTION, notes_on_bucket, selection, unmatched_filters
 
 RESTORE: dict[str, t.Any] = {
     "path": {"type": "path", "required": True},
@@ -41,10 +40,7 @@ RESTORE: dict[str, t.Any] = {
     "storage": {"type": "str", "choices": ["file", "memory"]},
     "drop_unsupported": {"type": "bool", "default": False},
     "verify": {"type": "str", "choices": ["quick", "full"], "default": "quick"},
-    "until": {"type": "str"},
-    "since": {"type": "str"},
-    "subjects": {"type": "list", "elements": "str", "default": []},
-    "exclude_subjects": {"type": "list", "elements": "str", "default": []},
+    **SELECTION,
     "consumers_ahead": {"type": "str", "choices": ["move", "leave_out"], "default": "move"},
     "temp_path": {"type": "path"},
     "in_flight": {"type": "int"},
@@ -56,7 +52,6 @@ RESTORE: dict[str, t.Any] = {
     **PROGRESS,
 }
 _FIXED = ("name", "num_replicas", "placement", "storage")
-_MOST = 1 << 64
 
 
 def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
@@ -134,61 +129,12 @@ def check_chunk(session: Session, params: t.Mapping[str, t.Any]) -> None:
         )
 
 
-# ------------------------------------------------------------
-# The options that select a part of a backup.
-
-
-def selection(params: t.Mapping[str, t.Any]) -> Selection:
-    """What until, since, subjects and exclude_subjects say. Raises OptionsError."""
-    bounds: dict[str, int | None] = {}
-    for name in ("since", "until"):
-        text = (params[name] or "").strip()
-        sequence, time_ns = _moment(name, text) if text else (None, None)
-        bounds[f"{name}_seq"], bounds[f"{name}_ns"] = sequence, time_ns
-    for kind in ("seq", "ns"):
-        since, until = bounds[f"since_{kind}"], bounds[f"until_{kind}"]
-        if since is not None and until is not None and since > until:
-            raise OptionsError(f"since ({params['since']}) must not be later than until ({params['until']}).")
-    for name in ("subjects", "exclude_subjects"):
-        for subject in params[name]:
-            _check_subject(name, subject)
-    return Selection(**bounds, subjects=tuple(params["subjects"]), exclude=tuple(params["exclude_subjects"]))
-
-
-def _moment(name: str, text: str) -> tuple[int | None, int | None]:
-    if text.isascii() and text.isdigit():
-        if not 0 < int(text) < _MOST:
-            raise OptionsError(f"{name}: {text} is not a valid sequence number. Sequences start at 1.")
-        return int(text), None
-    try:
-        return None, values.moment(text, name)
-    except InputError as exc:
-        raise OptionsError(f"{exc} A sequence number is also accepted.") from None
-
-
-def _check_subject(name: str, subject: str) -> None:
-    tokens = subject.split(".")
-    bad = not all(tokens) or ">" in tokens[:-1] or any(character.isspace() for character in subject)
-    if bad:
-        raise OptionsError(
-            f"{name}: {subject!r} is not a valid subject. The wildcards are * for one token and > at the end."
-        )
-
-
-def unmatched_subjects(results: t.Sequence[RestoreResult], chosen: Selection) -> tuple[Note, ...]:
-    """Warnings about subjects that match no message of any stream that was read."""
-    read = [result.unmatched for result in results if result.selected is not None]
-    idle = frozenset.intersection(*read) if read else frozenset()
-    return tuple(
-        Note(
-            "option_unmatched",
-            f"{option}: no message to restore matches {', '.join(repr(one) for one in given if one in idle)}. Check the"
-            " spelling.",
-            cause=option,
-        )
-        for option, given in (("subjects", chosen.subjects), ("exclude_subjects", chosen.exclude))
-        if idle.intersection(given)
-    )
+def selection_warnings(results: t.Sequence[RestoreResult], chosen: Selection) -> list[Note]:
+    """Warnings about filters that match no message of any stream that was read, and about filtered buckets."""
+    read = [result for result in results if result.selected is not None]
+    idle = frozenset.intersection(*(one.unmatched for one in read)) if read else frozenset()
+    buckets = (note for one in read if one.changed for note in notes_on_bucket(one.stream, chosen))
+    return [*unmatched_filters(idle, chosen, "message to restore"), *buckets]
 
 
 def restore_diff(results: t.Sequence[RestoreResult]) -> list[dict[str, t.Any]]:

@@ -14,12 +14,14 @@ import typing as t
 
 from ..._base.locks import hold
 from ..._base.lookup import is_link
+from ..._base.notes import Note
 from ..._base.paths import is_address
 from ..._base.text import listing
 from ..._base.threads import in_thread, to_its_end
 from ..._nats.errors import OptionsError
 from ..._repository.errors import PathError
 from ..._repository.local.as_of import AsOf
+from ..._repository.local.damage import skipped_warnings
 from ..._repository.local.directory import normal_path
 from ..._repository.local.sets import LATEST, BackupSet, holds_sets
 from ..._repository.local.wrong_path import account_path, check_account
@@ -68,6 +70,12 @@ class AccountSource(t.NamedTuple):
                 f"No stream in backup set {chosen.name} matches {', '.join(options.streams)}.", error="nothing_selected"
             )
         return chosen.path, chosen, options, moment
+
+    def skipped(self, repository: Repository, chosen: BackupSet | None) -> list[Note]:
+        """After `open`: a warning for each damaged set that it has passed over."""
+        if not (chosen and (self.before or self.set == LATEST)):
+            return []
+        return skipped_warnings(repository.skipped(chosen.name, self.before), chosen.name)
 
 
 def account_source(params: Params) -> AccountSource:

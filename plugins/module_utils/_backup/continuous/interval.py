@@ -22,7 +22,7 @@ from ..._repository.errors import LockedError
 from ..._repository.local import merge_log
 from ..._repository.local.commit import Committer
 from ..._repository.local.directory import Staging
-from ..._repository.local.set_file import Member, SetFile
+from ..._repository.local.set_file import GONE, WENT_BACK, Member, SetFile
 from ..._repository.local.sets import BackupSet
 from ..._repository.manifest import Manifest
 from ..._repository.repository import Repository
@@ -192,7 +192,7 @@ class Interval(SetBackup):
         about = known.newest.about if known.newest else None
         held = {name for name, member in about.streams.items() if member.digest} if about else set()
         self._require_streams(there, f"its latest backup set {self._address}/{_name(known.newest)}", len(held))
-        found = {name: "the stream no longer exists" for name in held - there if self._selected(name)}
+        found = {name: GONE for name in held - there if self._selected(name)}
         restoring, settled = bool(self._restoring), set[str]()
         for info in listing.items:
             marked = MARKER in (info.config.get("metadata") or {})
@@ -201,7 +201,7 @@ class Interval(SetBackup):
                 manifest = t.cast("Manifest", known.track(info.name).manifest)
                 if await merged_since(self._session, manifest, info, self._log(info.name)):
                     continue
-                found[info.name] = "the stream was rolled back or recreated"
+                found[info.name] = WENT_BACK
                 if not marked and is_earlier_state(manifest, info):
                     settled.add(info.name)
         moment = time.monotonic()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import abc
 import contextlib
 import dataclasses
+import functools
 import os
 import typing as t
 
@@ -27,7 +28,7 @@ from ..local.directory import TAILS
 from ..local.prune import pin_of
 from ..local.repository import DirectoryRepository
 from ..local.retention import in_window
-from ..local.set_file import Member
+from ..local.set_file import Member, SetFile
 from ..local.sets import LATEST, BackupSet, holds_sets, in_ns, listed_sets, newest, refuse_unreadable, sets_of
 from ..local.wrong_path import below
 from ..manifest import Manifest
@@ -59,6 +60,22 @@ class Query(t.NamedTuple):
     def selects(self) -> bool:
         """Whether it says what a restore would take, and so must be complete. A full list shows backups as they are."""
         return bool(self.set or self.before or self.newest_only)
+
+
+class OpenedSet(t.NamedTuple):
+    """A finished set. `manifests`: of those of the given streams whose backups have no known damage.
+
+    `files` yields a directory with at least these files of a stream's backup. Unless `is_local`, it downloads them.
+    """
+
+    set: BackupSet
+    manifests: t.Callable[[t.Sequence[str]], t.Mapping[str, Manifest]]
+    files: t.Callable[[str, t.Sequence[str]], t.ContextManager[str]]
+    is_local: bool
+
+
+#: Returns `None` if the set is damaged or gone.
+Opener = t.Callable[[], t.Optional[OpenedSet]]
 
 
 def window_sets(sets: t.Sequence[BackupSet]) -> list[BackupSet]:
@@ -155,6 +172,14 @@ class RepositoryReader(BackupReader, abc.ABC):
         """
 
     @abc.abstractmethod
+    def finished_sets(self) -> list[BackupSet]:
+        """The oldest first, whatever the query. Do not rely on their streams."""
+
+    @abc.abstractmethod
+    def openers(self) -> list[Opener]:
+        """One for each retained set and each point of a journal, the oldest first. They are thread-safe."""
+
+    @abc.abstractmethod
     def overview(self, page: Overview) -> Json:
         """The account as the report shows it. Adds its size to that of the `page`."""
 
@@ -205,6 +230,15 @@ class DirectoryReader(RepositoryReader):
                     confirmed[member.digest] = dataclasses.replace(later, current_at=format_time(until, 6))
                 if part := self._intact_part(backup):
                     yield part, dataclasses.replace(member, current_at="")
+
+    def finished_sets(self) -> list[BackupSet]:
+        return [one for one in listed_sets(self.repository.path) if one.whole]
+
+    def openers(self) -> list[Opener]:
+        sets = self.finished_sets()
+        for one in sets[-_HELD:]:
+            hold(one.path)
+        return [functools.partial(_opened, one) for one in sets]
 
     def _intact_part(self, backup: Backup) -> Manifest | None:
         """The manifest of a chain with the times of its last good increment. Only the increments show which that is."""
@@ -272,6 +306,23 @@ class DirectoryReader(RepositoryReader):
     def overview(self, page: Overview) -> Json:
         path = self.repository.path
         return page.with_sets(path) if holds_sets(path) else page.plain(path)
+
+
+def _opened(one: BackupSet) -> OpenedSet:
+    def manifests(streams: t.Sequence[str]) -> dict[str, Manifest]:
+        backups = {name: survey(os.path.join(one.path, name), "none") for name in streams}
+        return {name: each.manifest for name, each in backups.items() if each.manifest and not known_damage(each)}
+
+    return OpenedSet(one, manifests, lambda name, _files: contextlib.nullcontext(os.path.join(one.path, name)), True)
+
+
+def lone_backup(path: str, manifest: Manifest) -> OpenedSet:
+    """A backup outside of any set, as a set of its own."""
+    members = {manifest.stream: Member("current", manifest.digest)}
+    one = BackupSet("", path, SetFile(manifest.account, manifest.finished_at, False, members))
+    return OpenedSet(
+        one, lambda _streams: {manifest.stream: manifest}, lambda *_any: contextlib.nullcontext(path), True
+    )
 
 
 def _members(sets: t.Iterable[BackupSet]) -> t.Iterator[str]:

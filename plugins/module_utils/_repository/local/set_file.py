@@ -29,6 +29,9 @@ STREAMS = b',\n "streams": '
 _NUMBERED = record({"set": both(whole, one_of(FORMAT))})
 #: Part of the stored format: every release recognizes a refused backup by this phrase in its reason.
 NOT_BACKED_UP = "not backed up"
+#: The same for why a continuous backup carries a backup over. They begin the reason.
+GONE, WENT_BACK = "the stream no longer exists", "the stream was rolled back or recreated"
+_FATES = {GONE: GONE, WENT_BACK: WENT_BACK, "it is gone": GONE, "it went back": WENT_BACK}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,6 +53,11 @@ class Member:
     def refused(self) -> bool:
         """Whether the backup refused an empty stream that has messages elsewhere. Files have only the words for it."""
         return NOT_BACKED_UP in self.reason
+
+    @property
+    def fate(self) -> str:
+        """GONE or WENT_BACK while a continuous backup waits for the stream's restore; else empty."""
+        return next((fate for phrase, fate in _FATES.items() if self.reason.startswith(phrase)), "")
 
 
 @dataclasses.dataclass(frozen=True)

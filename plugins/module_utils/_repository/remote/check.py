@@ -32,7 +32,7 @@ from ..checks.backup import Backup, Increments, concluded, last_good_text, read_
 from ..checks.batch import check_backups
 from ..checks.files import Reads, parse_backup_json
 from ..checks.overview import Overview, as_member, describe_account
-from ..checks.reader import Query, RepositoryReader, window_sets
+from ..checks.reader import OpenedSet, Opener, Query, RepositoryReader, window_sets
 from ..checks.records import DrillRecord, FullCheck, check_of, damaged_file, last_check, why_suspect
 from ..checks.summary import describe, describe_set, set_json, totals
 from ..errors import InvalidBackupError, NewerBackupError, NewerVersionError
@@ -43,13 +43,13 @@ from ..local.stream_directory import directory_of
 from ..local.vanished import vanished_json
 from ..manifest import FileDigest, Manifest
 from ..prune import Pin
-from ..repository import Stop
+from ..repository import Stop, never
 from . import layout
 from .evidence import VERIFIED, sha256
-from .history import LastGood
+from .history import CLOSED_SET, LastGood
 from .index import Files
 from .journal import Journal, marker_key, set_key
-from .outline import download
+from .outline import download, scratch_account
 from .pack_reader import all_frames
 from .packs import matches_name
 from .parallel import REQUESTS, read_each
@@ -216,6 +216,41 @@ class StoreReader(RepositoryReader):
     def history(self, *, window: bool = False) -> t.Iterator[tuple[Manifest, Member]]:
         names = [one.name for one in self._all_heads]
         return self.repository.history.restorable(names, set(self._window() if window else names))
+
+    def finished_sets(self) -> list[BackupSet]:
+        return [self._as_set(one) for one in self._all_heads if not one.trouble]
+
+    def openers(self) -> list[Opener]:
+        """The newest set raises StoreError for a wrong key. Older ones can have other keys, and cause a warning."""
+        sources = self.repository.history.openers()
+        return [functools.partial(self._opened_set, one, required=one is sources[-1]) for one in sources]
+
+    def _opened_set(self, open_source: t.Callable[[], Source | None], *, required: bool) -> OpenedSet | None:
+        try:
+            source = open_source()
+        except (StoreError, NewerBackupError) as exc:
+            if required or exc.error not in (*CLOSED_SET, NewerBackupError.error):
+                raise
+            if not any(one.cause == "set_closed" for one in self.warnings):
+                text = f"The timeline of {self.repository.address} omits earlier backup sets. {exc.message}"
+                self.warnings.append(Note("not_compared", text, cause="set_closed"))
+            return None
+        if source is None:
+            return None
+
+        def manifests(streams: t.Sequence[str]) -> dict[str, Manifest]:
+            stored = (one for one in streams if one in source.index().streams)
+            return read_each(functools.partial(self.repository.history.manifest, source), stored)
+
+        @contextlib.contextmanager
+        def files(stream: str, names: t.Sequence[str]) -> t.Iterator[str]:
+            wanted = [one for one in source.index().streams[stream] if one.name in names]
+            source.want(wanted)
+            with scratch_account(self._store.temp_path, self._account) as directory:
+                download(source, directory, wanted, never)
+                yield directory
+
+        return OpenedSet(source.backup_set, manifests, files, is_local=False)
 
     def _open(self, name: str, streams: t.Sequence[str] | None = None) -> list[str]:
         """The addresses of all or these backups in a set. Raises StoreError, InvalidBackupError."""

@@ -36,8 +36,8 @@ from .unpacked import Unpacked
 
 # The points after a time are tried at growing distances: a stream can be behind for a while.
 _DISTANCES = (1, 1, 1, 2, 4, 16, 64, 256, 1024)
-# Errors of sets that may be intact. A key file that is not there is an invalid option.
-_CLOSED = ("wrong_key", "invalid_options", "store_denied", "store_archived")
+#: Errors of sets that may be intact. A key file that is not there is an invalid option.
+CLOSED_SET = ("wrong_key", "invalid_options", "store_denied", "store_archived")
 #: A set, and some of its streams.
 Backups = tuple[Source, t.Sequence[str]]
 
@@ -151,6 +151,22 @@ class History:
             yield source
             number = t.cast("layout.Point", source.about.point).number
 
+    def openers(self) -> list[t.Callable[[], Source | None]]:
+        """One for each set and each entry of a journal, the oldest first."""
+
+        def point(journal: Journal, number: int) -> Source | None:
+            entry = next(journal.intact([number]), None)
+            return entry and self._open(entry.public["name"], entry)
+
+        self._results()  # before threads ask for them
+        found: list[t.Callable[[], Source | None]] = []
+        for head in (one for one in self.heads if not one.trouble):
+            if journal := self.catalog.journal_of(head.name):
+                found += (functools.partial(point, journal, number) for number in range(journal.end + 1))
+            else:
+                found.append(functools.partial(self._open, head.name))
+        return found
+
     # What is known to be damaged.
 
     def distrust(self, source: Source, file: FileDigest) -> None:
@@ -169,7 +185,7 @@ class History:
 
     def manifest(self, source: Source, stream: str) -> Manifest | None:
         """The manifest of a backup that `is_intact`."""
-        with ignoring(*LOST, *_CLOSED), contextlib.suppress(InvalidBackupError):
+        with ignoring(*LOST, *CLOSED_SET), contextlib.suppress(InvalidBackupError):
             return source.manifest(stream) if self.is_intact(source, stream) else None
         return None
 
@@ -221,7 +237,7 @@ class History:
         def tails(name: str, after: int) -> Increments:
             return self._reads.once((files[name], source.copy_of(files[name])), lambda: read(files[name], after))
 
-        with ignoring(*LOST, *_CLOSED), contextlib.suppress(InvalidBackupError):
+        with ignoring(*LOST, *CLOSED_SET), contextlib.suppress(InvalidBackupError):
             source.require(one for one in files.values() if one.name not in TAILS)
             manifest = source.manifest(stream)
             if manifest.chain and (found := intact_increments(manifest, tails)).problem:
@@ -249,7 +265,7 @@ class History:
     def _accessible(self, names: t.Iterable[str]) -> t.Iterator[Backups]:
         """The `chains` of the sets that this run can open. `names`: the newest first."""
         for name in names:
-            with ignoring(*_CLOSED), contextlib.suppress(NewerBackupError):
+            with ignoring(*CLOSED_SET), contextlib.suppress(NewerBackupError):
                 yield from self.chains([name])
 
     def chains(self, names: t.Iterable[str]) -> t.Iterator[Backups]:

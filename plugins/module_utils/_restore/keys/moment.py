@@ -10,7 +10,6 @@ it is found. Without it, the key would get an older value, or be pruned although
 
 from __future__ import annotations
 
-import contextlib
 import typing as t
 
 from ..._base.times import ZERO, format_ns, parse_ns
@@ -18,13 +17,11 @@ from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo
 from ..._nats.search import around
 from ..._repository.checks.backup import Backup
-from ..._repository.errors import InvalidBackupError, RestoreError
 from ..._repository.local.chain import chained, lies_between, open_backup
-from ..._repository.local.open_data import lasting_path, open_data
+from ..._repository.local.messages import reading_data, require_readable
 from ..._snapshot.batch import Batch
-from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import HIGHEST
-from ..._snapshot.reader import Snapshot, open_snapshot
+from ..._snapshot.reader import open_snapshot
 from ..._snapshot.removal import Rules
 from ..._snapshot.v2.reader import Message
 from .live import read_matching, read_messages
@@ -83,11 +80,11 @@ class Moment:
 
     def read_backup(self, backup: Backup, stop: Stop) -> None:
         """Read the backup from before the moment, or the one that reaches it. Raises BackupError."""
-        with _opened(backup) as data:
+        with reading_data(backup) as data:
             if backup.manifest and chained(backup):
                 self._read_chain(backup, data, stop)
                 return
-            snapshot = _knowing(open_snapshot(data, stop, backup.known_bytes), backup)
+            snapshot = require_readable(backup, open_snapshot(data, stop, backup.known_bytes))
             self._since = backup.manifest.started_at if backup.manifest else format_ns(backup.newest)
             self._last_seq, self._last_ns = backup.up_to, backup.newest
             self._take_all(snapshot.batches(stop), Rules.of(backup.config))
@@ -95,7 +92,7 @@ class Moment:
 
     def _read_chain(self, backup: Backup, data: str, stop: Stop) -> None:
         snapshot = open_backup(backup, data, self.time_ns, stop)
-        batches, rules = _knowing(snapshot, backup).batches(stop), Rules.of(snapshot.config or backup.config)
+        batches, rules = require_readable(backup, snapshot).batches(stop), Rules.of(snapshot.config or backup.config)
         self._since = lies_between(snapshot, t.cast("t.Any", backup.manifest))["from"]
         self._last_seq = snapshot.state.last_seq
         self._last_ns = parse_ns(snapshot.state.last_ts or ZERO)
@@ -129,8 +126,8 @@ class Moment:
     def read_later(self, backup: Backup, stop: Stop) -> None:
         """Read the first backup after the moment, without its increments. Raises BackupError."""
         gap, rules = _Gap(self._last_seq, self._last_ns, self.time_ns or 0), Rules.of(backup.config)
-        with _opened(backup) as data:
-            for batch in _knowing(open_snapshot(data, stop, backup.known_bytes), backup).batches(stop):
+        with reading_data(backup) as data:
+            for batch in require_readable(backup, open_snapshot(data, stop, backup.known_bytes)).batches(stop):
                 gap.see_all(batch)
                 for message in self._chosen(batch):
                     self._witness(message, rules)
@@ -162,24 +159,3 @@ class Moment:
         last = await read_messages(js, info, take_in_order, after)
         if not self.covered:
             self.exact |= gap.whole(last) and parse_ns(info.created) <= max(self._last_ns, parse_ns(self._since))
-
-
-@contextlib.contextmanager
-def _opened(backup: Backup) -> t.Iterator[str]:
-    try:
-        with open_data(backup) as descriptor:
-            yield lasting_path(descriptor, backup.data)
-    except FormatError as exc:
-        raise InvalidBackupError(
-            f"Backup {backup.address} is damaged: {exc.error} ({exc.place}): {exc.message}. Use another backup."
-        ) from exc
-
-
-def _knowing(snapshot: Snapshot, backup: Backup) -> Snapshot:
-    if not snapshot.knows_deleted:
-        raise RestoreError(
-            f"Cannot determine which keys were removed: backup {backup.address} has no index. Use another backup, or "
-            "restore the entire stream.",
-            error="index_unreadable",
-        )
-    return snapshot

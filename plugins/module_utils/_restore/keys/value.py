@@ -77,6 +77,13 @@ def is_marker(block: bytes) -> bool:
     )
 
 
+def operation(block: bytes) -> str:
+    """What the revision with these headers did, as clients name it: PUT, DEL or PURGE."""
+    if not is_marker(block):
+        return "PUT"
+    return header(block, "KV-Operation") or ("DEL" if header(block, "Nats-Marker-Reason") == "Remove" else "PURGE")
+
+
 def first_written(block: bytes) -> int:
     """The time that `Value.dated` gave a message; else 0."""
     try:

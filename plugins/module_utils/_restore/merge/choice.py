@@ -117,7 +117,7 @@ class _Chooser:
         self._removed = collections.Counter[str]()
         self._replaced = self._selected = self._expired = 0
         self._backup_rules = Rules.of(self._stored.backup.config)
-        self._unmatched = {*self._stored.selection.subjects, *self._stored.selection.exclude}
+        self._unmatched = self._stored.selection.filters
         # Of the missing messages: their subjects if few, schedules, and the objects by the subjects of their data.
         self._subjects: set[bytes] | None = set()
         self._schedules: list[Message] = []

@@ -136,11 +136,8 @@ async def note_partial_restore(job: RestoreJob, info: StreamInfo) -> list[Note]:
 
 
 def _pin_advice(job: RestoreJob) -> str:
-    """The remedy for a missing record, if the options leave old messages or subjects of a backup set out."""
-    wanted = job.options.selection
-    partial = job.name == job.backup.stream and any(
-        (wanted.since_seq, wanted.since_ns, wanted.subjects, wanted.exclude)
-    )
+    """The remedy for a missing record, if the options leave messages of a backup set out."""
+    partial = job.name == job.backup.stream and job.options.selection.is_partial
     name = os.path.basename(set_of(job.backup)) if partial else ""
     return name and f" Pin backup set {name}, or retention can delete the only copy of the messages that were left out."
 

@@ -318,4 +318,6 @@ def _mark(job: RestoreJob) -> str:
     """How the notes of earlier releases name a backup and its selected part."""
     backup, selection = job.backup, job.options.selection
     end = () if chained(backup) and selection.until_ns else (backup.up_to, backup.newest, backup.state.messages)
-    return hashlib.sha256(repr((*end, *dataclasses.astuple(selection))).encode()).hexdigest()[:16]
+    bounds = selection.since_seq, selection.since_ns, selection.until_seq, selection.until_ns
+    chosen = (*bounds, selection.subjects, selection.exclude, *selection.content)
+    return hashlib.sha256(repr((*end, *chosen)).encode()).hexdigest()[:16]

@@ -162,8 +162,8 @@ def _on_messages(plan: MergePlan) -> t.Iterator[Note]:
     if returning:
         said = (
             f"the merge restores {count(returning.count, 'message')} ({text.sequences(returning)}). Messages that "
-            "were deliberately deleted or erased are restored too. Exclude them with exclude_subjects, since or "
-            "until."
+            "were deliberately deleted or erased are restored too. Exclude them with exclude_subjects, "
+            "exclude_headers, exclude_payload_match, since or until."
         )
         yield _about(plan, "deleted_messages_back", "merge", said, returning)
     if lost := plan.unrecoverable:

@@ -18,6 +18,7 @@ from ..._repository.checks.backup import Backup
 from ..._repository.errors import InvalidBackupError, RestoreError
 from ..._repository.local.chain import chained, open_backup, selection_in
 from ..._repository.local.consumer_states import completed
+from ..._repository.local.messages import require_readable
 from ..._snapshot.batch import Batch, messages_of, sequences_of, up_to
 from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges
@@ -60,12 +61,7 @@ class Stored:
             # Without a manifest, nobody has compared the state with the messages.
             if backup.manifest is not None and backup.exact and backup.manifest.suspect is None:
                 self.stated = stated_sequences(backup)
-        if not self.snapshot.knows_deleted:
-            raise RestoreError(
-                f"Cannot merge backup {backup.address}: it has no index, so deleted messages cannot be identified. Use "
-                "another backup.",
-                error="index_unreadable",
-            )
+        require_readable(backup, self.snapshot)
         self.selection = selection_in(self.snapshot, selection)
         self.consumers: tuple[Consumer, ...] = tuple(
             dataclasses.replace(one, config=application_consumer(one.config))

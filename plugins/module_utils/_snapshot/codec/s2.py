@@ -10,12 +10,14 @@ import contextlib
 import functools
 import importlib
 import os
+import re
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Callable, Union
 
 from ..._base.accelerators import missed
+from ..._base.files import DATA, closing, explaining, open_descriptor
 from ..data import Allowance, Data, pieces_of
 from ..errors import FormatError
 from .crc32c import crc32c, extend, masked
@@ -28,6 +30,7 @@ FIRST_SKIPPABLE = 0x80
 _CHECKSUM = 4
 _HEADER = 4
 _SALT = 16
+_PEEK = 48
 _MOST_PIECES = 1024
 _WORTH_A_LIBRARY = 4096
 # Larger stored blocks would not restore faster, but readers would need more memory.
@@ -433,3 +436,14 @@ def frames_of(path: Data, stop: Stop = None, allowed: Allowance | None = None) -
                 allowed.take(frame.raw_length, frame.place)
             yield frame
     parser.finish()
+
+
+def frames_beginning(path: Path, pattern: re.Pattern[bytes]) -> Iterator[int]:
+    """Return the offsets of the frames with a pattern in their first bytes. It reads only those, and checks nothing."""
+    with closing(open_descriptor(path, DATA)) as descriptor, explaining(path):
+        offset = 0
+        while len(head := os.pread(descriptor, _PEEK, offset)) >= _HEADER:
+            length = _HEADER + int.from_bytes(head[1:_HEADER], "little")
+            if head[0] in (COMPRESSED, STORED) and pattern.search(head, _HEADER + _CHECKSUM, length):
+                yield offset
+            offset += length

@@ -6,9 +6,11 @@
 
 from __future__ import annotations
 
+import functools
 import json
+import re
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -19,7 +21,7 @@ from ..._nats.model import StreamState
 from ..batch import Batch
 from ..check.engine import choose
 from ..codec.kernels import START
-from ..codec.s2 import FrameParser, Path, Stop, decode_frame, frames_of
+from ..codec.s2 import FrameParser, Path, Stop, decode_frame, frames_beginning, frames_of
 from ..data import MOST_METADATA, Data, allowance, size_of
 from ..errors import FormatError
 from ..ranges import Ranges
@@ -28,6 +30,8 @@ from ..v2.scanner import EntryScanner
 
 _READ = 256 * 1024
 NAME = b"moment"
+# The length of that name, a time, the sequence 0, two sizes, and the name.
+_BEGINNING = re.compile(rb"\x06[\x80-\xff]{8}[\x00-\x7f]\x00(?:[\x80-\xff]{0,4}[\x00-\x7f]){2}" + NAME)
 #: Bytes of the deleted ranges of a recovery point. A range takes about two.
 MOST_GONE = 16 * 1024 * 1024
 _MOST_CONTENT = 32 * 1024 * 1024
@@ -124,6 +128,21 @@ def last_moment(path: Path, position: int) -> Moment:
                     if entry.name == NAME and not entry.sequence:
                         return Moment.load(entry)
     raise _invalid("the last recovery point is missing", f"byte {position}")
+
+
+def indexed_moments(paths: Sequence[Path], count: int) -> list[Callable[[], Moment]]:
+    """Return a loader for each of the `count` moments in the files of a chain. Raises FormatError and OSError.
+
+    A moment begins a frame, so the frames of messages are skipped unread. Do not rely on their deleted ranges.
+    """
+    found = [(path, position) for path in paths for position in frames_beginning(path, _BEGINNING)]
+    if len(found) == count:
+        return [functools.partial(last_moment, *one) for one in found]
+    # A payload looks like a moment, or compression hides the beginning of one.
+    moments = [replace(one, gone=Ranges()) for path in paths for one in read_moments(path)]
+    if len(moments) != count:
+        raise _invalid(f"the chain has {len(moments)} incremental backups instead of {count}", "end of the file")
+    return [functools.partial(replace, one) for one in moments]
 
 
 # ------------------------------------------------------------

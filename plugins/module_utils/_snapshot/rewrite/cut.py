@@ -30,7 +30,7 @@ class Rewritten:
 
     largest: (bytes, sequence), or None if it is not known. format: "V1" or "V2".
     copied: for each source, its position in the last message before the cut, and the sequence of that message. This
-    includes messages that were not selected. unmatched: the selection's subjects that no message in its time has.
+    includes messages that were not selected. unmatched: the selection's filters that match no message in its time.
     """
 
     state: StreamState
@@ -48,7 +48,7 @@ class _Counter:
 
     def __init__(self, snapshot: Snapshot, selection: Selection) -> None:
         self._selection = selection
-        self.unmatched = {*selection.subjects, *selection.exclude}
+        self.unmatched = selection.filters
         state = snapshot.state
         self.messages = self.bytes = 0
         self.first: tuple[int, int] | None = None

@@ -366,7 +366,24 @@ class BackupSet(OfAccount, total=False):
     streams: dict[str, SetEntry]
 
 
+class Event(t.TypedDict, total=False):
+    """An entry of a timeline, or of its ambiguous removals."""
+
+    account: str
+    stream: str
+    to: str
+    recovery_point: str | None
+    messages: int
+    loss: str | None
+    on_conflict: str | None
+    largest_drop: dict[str, t.Any] | None
+    msg: str
+
+
 class Backups(Result, total=False):
+    timeline: list[Event]
+    ambiguous_removals: list[Event]
+    recovery_windows: list[dict[str, t.Any]]
     path: str
     sets: list[BackupSet]
     skipped_sets: list[BackupSet]

@@ -1,0 +1,169 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Tells a purge from ordinary removal, by the counts at two recovery points. Pure.
+
+Each setting that removes messages explains at most so many. What exceeds their sum was purged or deleted.
+"""
+
+from __future__ import annotations
+
+import bisect
+import dataclasses
+import typing as t
+
+from ..._nats.model import BUCKETS, is_queue
+from ..._snapshot.removal import LIMITS, Rules
+from ..._snapshot.states import CLOCKS_NS, State
+from .points import Point
+
+#: What can hide a purge, by the code in results.
+CAUSES = {
+    "acknowledgements": "acknowledgements",
+    "ttl": "expiry by per-message TTLs or schedules",
+    "overwrites": "overwritten values or rollups",
+    "limits": "removal by its size limits",
+    "max_age": "expiry by max_age",
+}
+# A message is rarely so many times as large as the average one.
+_OUTLIER = 16
+
+
+class Removal(t.NamedTuple):
+    """The `messages` that went between two points. At least `purged` of them were purged or deleted.
+
+    `by_change`: at least so many went because the configuration changed. `cause`: what may hide a purge of the rest.
+    """
+
+    messages: int = 0
+    purged: int = 0
+    by_change: int = 0
+    cause: str = ""
+
+
+def removal(a: Point, b: Point, earlier: t.Sequence[Point] = ()) -> Removal:
+    """Compare two points of one stream. `earlier`: those up to `a`. They tell how old its messages are."""
+    interval = _Interval(a, b, earlier)
+    if interval.removed <= 0:
+        return Removal()
+    old, new = Rules.of(a.config), Rules.of(b.config)
+    bounds = unchanged = interval.bounds(old, queue=is_queue(a.config))
+    if a.config != b.config:
+        bounds = interval.bounds(_strictest(old, new), queue=is_queue(a.config) or is_queue(b.config))
+    purged, without_change = (
+        max(0, interval.removed - sum(most for most, _certain in one.values())) for one in (bounds, unchanged)
+    )
+    cause = next((name for name, (most, certain) in bounds.items() if most > 0 and not certain), "")
+    return Removal(interval.removed, purged, max(0, without_change - purged), cause)
+
+
+def never_backed_up(a: Point, b: Point) -> int:
+    """At most so many messages came and went between two points."""
+    gaps = _gaps(b.state) - _gaps(a.state)
+    return max(0, b.state.first_seq - a.state.last_seq - 1) + max(0, min(gaps, b.state.last_seq - a.state.last_seq))
+
+
+def _gaps(state: State) -> int:
+    return state.last_seq - state.first_seq + 1 - state.messages if state.messages else 0
+
+
+def _strictest(old: Rules, new: Rules) -> Rules:
+    """All that either configuration removes."""
+    fields: dict[str, t.Any] = {
+        **{name: min(filter(None, (getattr(old, name), getattr(new, name))), default=0) for name in LIMITS},
+        **{name: getattr(old, name) or getattr(new, name) for name in ("ttl", "rollups", "schedules")},
+    }
+    # Under either discard policy, a lower limit removes the oldest messages at once.
+    lowered = (fields["max_msgs"], fields["max_bytes"]) != (old.max_msgs, old.max_bytes)
+    return dataclasses.replace(new, drops_old=old.drops_old or new.drops_old or lowered, **fields)
+
+
+class _Interval:
+    def __init__(self, a: Point, b: Point, earlier: t.Sequence[Point]) -> None:
+        self._a, self._b, self._earlier = a, b, earlier
+        before, now = self._before, self._now = a.state, b.state
+        self._new = now.last_seq - before.last_seq
+        self._first = before.first_seq if before.messages else before.last_seq + 1
+        # The sequences that left at the front.
+        self._front = (now.first_seq if now.messages else now.last_seq + 1) - self._first
+        # After a merge, the stream can have older messages than before.
+        self.removed = before.messages + self._new - now.messages + max(0, -self._front)
+        self._is_mirror = bool(a.config.get("mirror"))
+        if self._is_mirror:
+            # It skips the sequences that its origin no longer has, so only its earlier messages can be counted.
+            self.removed = before.messages - min(now.messages, max(0, before.last_seq + 1 - self._first - self._front))
+
+    def bounds(self, rules: Rules, *, queue: bool) -> dict[str, tuple[int, bool]]:
+        """For each cause, the most messages that it can have removed, and whether that excludes a harmful purge."""
+        shrinks = queue or rules.ttl or rules.schedules or rules.rollups or bool(rules.max_msgs_per_subject)
+        return {
+            "acknowledgements": (self.removed - self._undelivered() if queue else 0, False),
+            "ttl": (self.removed if rules.ttl or rules.schedules else 0, False),
+            "overwrites": (self._overwritten(rules), False),
+            "limits": self._pushed_out(rules, shrinks=shrinks),
+            "max_age": self._expired(rules),
+        }
+
+    def _undelivered(self) -> int:
+        """At least so many messages left a queue although a consumer had yet to receive them."""
+        most, later = 0, self._b.consumers or {}
+        for name, was in (self._a.consumers or {}).items():
+            now = later.get(name)
+            if now and (now.created, now.filters) == (was.created, was.filters) and now.deliveries >= was.deliveries:
+                left = 0 if now.reached >= self._before.last_seq else now.pending
+                # The stream's own count has to agree, because servers can miscount pending messages.
+                waiting = min(was.pending - left, self.removed - was.unacknowledged)
+                most = max(most, waiting - (now.deliveries - was.deliveries))
+        return most
+
+    def _overwritten(self, rules: Rules) -> int:
+        a, b, limit = self._a, self._b, rules.max_msgs_per_subject
+        if not self._now.messages:
+            return self.removed if rules.objects and a.subjects < 2 else 0  # the chunks of an aborted upload
+        if rules.objects:
+            # Clients purge the chunks of an object that they replace or delete. Its metadata keep their subject.
+            return self.removed if 2 * b.subjects + 1 >= a.subjects or not b.subjects else 0
+        # A later message on a subject keeps that subject. States of some versions lack the number.
+        most = self.removed - (max(0, a.subjects - b.subjects) if b.subjects else 0)
+        if limit != Rules.of(a.config).max_msgs_per_subject:
+            return most
+        if rules.rollups and not (limit and self._now.stream.startswith(BUCKETS)):
+            rolled_up_all = self._now.first_seq > self._before.last_seq
+            return 0 if not self._new else self.removed if rolled_up_all else most
+        return min(most, self._new * (limit if rules.rollups else bool(limit)))
+
+    def _pushed_out(self, rules: Rules, *, shrinks: bool) -> tuple[int, bool]:
+        """`shrinks`: the stream can have been full between the points, also if it is not at the later one."""
+        before, now = self._before, self._now
+        if not (rules.drops_old and self._front > 0):
+            return 0, True
+        average = max(one.bytes // max(one.messages, 1) for one in (before, now))
+        room = rules.max_bytes - now.bytes
+        if now.messages and (0 < rules.max_msgs <= now.messages or (rules.max_bytes and room < 2 * average)):
+            return self._front, now.first_seq <= before.last_seq
+        by_count = max(0, before.messages + self._new - rules.max_msgs) if shrinks and rules.max_msgs else 0
+        by_size = shrinks and 0 < rules.max_bytes < before.bytes + self._new * _OUTLIER * average
+        if rules.max_bytes and now.messages and not by_size:
+            # The last message that had to go can have been a large one.
+            never_full = now.first_seq <= before.last_seq + 1 and before.bytes + now.bytes <= rules.max_bytes
+            by_size = not never_full and room < min(self._b.largest, max(_OUTLIER * average, rules.max_bytes // 2))
+        could_fill = self._new or rules.max_bytes != Rules.of(self._a.config).max_bytes
+        return self._front if could_fill and by_size else min(self._front, by_count), False
+
+    def _expired(self, rules: Rules) -> tuple[int, bool]:
+        if not rules.max_age or self._front <= 0:
+            return 0, True
+        a, before, now = self._a, self._before, self._now
+        cutoff = self._b.read_ns + CLOCKS_NS - rules.max_age
+        start = bisect.bisect_right(self._earlier, cutoff, key=lambda one: one.until_ns)
+        young = [self._first + self._front]
+        for one in (*self._earlier[start : start + 1], a, self._b):
+            state = one.state
+            young += [state.first_seq] if state.messages and state.first_ts > cutoff else []
+            young += [state.last_seq] if state.last_ts > cutoff and state.last_seq >= self._first else []
+            # A mirror keeps the times of its origin.
+            young += [state.last_seq + 1] if one.until_ns > cutoff and not self._is_mirror else []
+        only_earlier = self._first + self._front <= before.last_seq + 1
+        newest = min(now.first_ts if now.messages else now.last_ts, before.last_ts if only_earlier else cutoff + 1)
+        return max(0, min(young) - self._first), newest <= cutoff

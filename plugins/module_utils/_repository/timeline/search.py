@@ -1,0 +1,349 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds the recovery points that a timeline needs, without reading messages.
+
+A week of continuous backup has 60,000 points. So it compares the newest ones and a sample of the others, and bisects
+wherever two of them differ by an event: among the sets first, and then among the increments that have no set.
+"""
+
+from __future__ import annotations
+
+import bisect
+import dataclasses
+import functools
+import os
+import time
+import typing as t
+from concurrent.futures import ThreadPoolExecutor
+
+from ..._base.notes import Note
+from ..._base.times import time_text
+from ..._nats.model import Json, StreamState
+from ..._snapshot.errors import FormatError
+from ..._snapshot.increments.reader import Moment, indexed_moments
+from ..._snapshot.reader import open_snapshot
+from ..._store.place import StoreError
+from ..checks.files import find_data, read_backup_json
+from ..checks.reader import OpenedSet, Opener
+from ..errors import BackupError
+from ..local.chain import summed
+from ..local.directory import BASE_JSON
+from ..local.set_file import WENT_BACK, SetFile
+from ..local.sets import in_ns
+from ..manifest import ConsumerRecord, Manifest, tails_of
+from ..repository import Stop
+from ..selection import Selector
+from ..window import confirmed_until
+from .events import Event, Timeline
+from .points import Absence, Point, Sighting, durables
+
+# The newest points that are all compared. With more than 20 streams, they are fewer in proportion.
+_NEWEST, _STREAMS = 1000, 20
+# The least that are compared in any case: newest points, samples, and steps of bisection.
+_LEAST = (10, 30, 100)
+# A set with so many other streams takes as long to open as one selected stream takes to compare.
+_UNSELECTED = 10
+_THREADS = 4
+
+
+class _Effort(t.NamedTuple):
+    """How many points to open."""
+
+    newest: int
+    samples: int
+    steps: int
+
+    @classmethod
+    def of(cls, streams: int) -> _Effort:
+        newest = _NEWEST * _STREAMS // max(streams, _STREAMS)
+        return cls(*map(max, (newest, newest // 5, newest), _LEAST))
+
+    def first(self, size: int) -> list[int]:
+        """Where to begin among so many points."""
+        older = max(size - self.newest, 0)
+        return sorted({*range(older, size), *(older * one // self.samples for one in range(self.samples) if older)})
+
+
+def _bisect(
+    opened: t.Collection[int],
+    load: t.Callable[[t.Sequence[int]], None],
+    gaps: t.Callable[[], t.Iterable[tuple[int, int]]],
+    steps: int,
+) -> bool:
+    """`load` points in the `gaps` until none is left. Returns false if the `steps` ran out first."""
+    while True:
+        wanted: dict[int, None] = {}
+        for low, high in gaps():
+            middle = (low + high) // 2
+            unopened = (one for one in (*range(middle, low, -1), *range(middle + 1, high)) if one not in opened)
+            if (position := next(unopened, None)) is not None:
+                wanted[position] = None
+        if not wanted or not steps:
+            return not wanted
+        # The largest losses come first, and must get to the end of their bisection.
+        chosen = list(wanted)[: max(steps // 10, 1)]
+        steps -= len(chosen)
+        load(chosen)
+
+
+class _Set(t.NamedTuple):
+    """What is kept of an opened set. `points`: of the selected streams. `confirmed`: until when each was current."""
+
+    about: SetFile
+    finished_ns: int
+    points: t.Mapping[str, Point]
+    confirmed: t.Mapping[str, int]
+
+
+class Search:
+    """The timelines of the streams of one account that `streams` and `exclude` select.
+
+    Raises BackupError and StoreError.
+    """
+
+    def __init__(
+        self, openers: t.Sequence[Opener], streams: t.Sequence[str], exclude: t.Sequence[str], stop: Stop
+    ) -> None:
+        self._openers, self._patterns, self._stop = openers, (streams, exclude), stop
+        self._reopen = functools.lru_cache(2)(lambda position: openers[position]())
+        self._sets: dict[int, _Set | None] = {}
+        self._by_digest: dict[str, Point] = {}
+        self._configs: dict[str, Json] = {}
+        #: All streams in the opened sets, and the warnings about increments that cannot be read.
+        self.names, self.warnings = set[str](), list[Note]()
+        self._load(range(len(openers))[-1:])
+        chosen = sum(map(Selector(self.names, streams, exclude).__contains__, self.names))
+        self._effort = _Effort.of(chosen + (len(self.names) - chosen) // _UNSELECTED)
+        self._load([one for one in self._effort.first(len(openers)) if one not in self._sets])
+        self._known: dict[str, tuple[list[Sighting], Timeline]] = {}
+        self._thorough = _bisect(self._sets, self._load, self._gaps, self._effort.steps)
+        self._timelines = {name: self._with_increments(name) for name in self._streams()}
+
+    def _load(self, positions: t.Sequence[int]) -> None:
+        with ThreadPoolExecutor(_THREADS) as pool:
+            self._sets.update(zip(positions, pool.map(self._open, positions)))
+
+    def _open(self, position: int) -> _Set | None:
+        self._require_running()
+        if (opened := self._openers[position]()) is None or (about := opened.set.about) is None:
+            return None
+        self.names.update(about.streams)
+        selector = Selector(about.streams, *self._patterns)
+        members = {name: one for name, one in about.streams.items() if name in selector}
+        unread = [name for name, one in members.items() if one.digest and one.digest not in self._by_digest]
+        for name, manifest in opened.manifests(unread).items():
+            point = Point.of(manifest)
+            if point.config == self._configs.setdefault(name, point.config):
+                point = dataclasses.replace(point, config=self._configs[name])
+            self._by_digest[members[name].digest] = point
+        points = {name: self._by_digest[one.digest] for name, one in members.items() if one.digest in self._by_digest}
+        confirmed = {name: confirmed_until(one.first_ns, one.fast, members[name]) for name, one in points.items()}
+        return _Set(dataclasses.replace(about, streams=members), opened.set.finished_ns, points, confirmed)
+
+    def _require_running(self) -> None:
+        if self._stop():
+            raise BackupError("Interrupted while reading the timeline.", error="interrupted")
+
+    def _streams(self) -> list[str]:
+        return sorted({name for one in self._sets.values() if one for name in one.points})
+
+    def _gaps(self) -> list[tuple[int, int]]:
+        found = []
+        for name in self._streams():
+            for rank, (earlier, later) in enumerate(self._timeline(name, self._sightings(name)).uncertain()):
+                if earlier.sets and later.sets:
+                    found.append((rank, earlier.sets[1], later.sets[0]))
+        return [(low, high) for _rank, low, high in sorted(found, key=lambda one: (one[0], -one[2]))]
+
+    def _timeline(self, name: str, sightings: list[Sighting]) -> Timeline:
+        if name not in self._known or self._known[name][0] != sightings:
+            self._known[name] = sightings, Timeline(sightings)
+        return self._known[name][1]
+
+    def _sightings(self, name: str) -> list[Sighting]:
+        """The stream in each opened set. Sets that share a backup make one point."""
+        found: list[Sighting] = []
+        last: Point | None = None
+        seen = 0
+        for position, one in sorted(self._sets.items()):
+            if one is None:
+                continue
+            if point := one.points.get(name):
+                at, previous = one.confirmed[name], found[-1] if found else None
+                if point is not last:
+                    found.append(dataclasses.replace(point, until_ns=at, recovery_ns=at, sets=(position, position)))
+                elif isinstance(previous, Point) and previous.sets:
+                    at, sets = max(at, previous.until_ns), (previous.sets[0], position)
+                    found[-1] = dataclasses.replace(previous, until_ns=at, recovery_ns=at, sets=sets)
+                elif previous and at > previous.until_ns:  # it is back, exactly as it was
+                    times: Json = dict.fromkeys(("first_ns", "until_ns", "recovery_ns"), at)
+                    found.append(dataclasses.replace(point, sets=(position, position), **times))
+                last, seen = point, max(seen, at)
+            if absence := _absence(one, name, position, seen):
+                found.append(absence)
+        return found
+
+    def _with_increments(self, name: str) -> Timeline:
+        sightings = self._sightings(name)
+        chains = {one.chain: one for one in sightings if isinstance(one, Point)}
+        for last in chains.values():
+            numbers = {one.number for one in sightings if isinstance(one, Point) and one.chain == last.chain}
+            if len(numbers) > last.number or not last.sets or (opened := self._reopen(last.sets[0])) is None:
+                continue
+            chain = _Chain(name, last, opened, sightings, self._require_running)
+            try:
+                chain.add_points(self._effort, may_download=self._thorough)
+            except (FormatError, OSError, StoreError) as exc:
+                if isinstance(exc, StoreError) and exc.error not in ("wrong_key", "backup_invalid"):
+                    raise
+                if getattr(exc, "error", "") != "wrong_key":  # a metadata key opens no increments
+                    text = (
+                        f"stream {name}: cannot read all recovery points in {opened.set.path}, so its events can have "
+                        f"earlier recovery points than necessary: {str(exc).rstrip('.')}. Verify the backup."
+                    )
+                    self.warnings.append(Note("repository_damaged", text, cause="increment_damaged", stream=name))
+        return self._timeline(name, sightings)
+
+    @property
+    def current(self) -> dict[str, str]:
+        """Until when the newest set has found each selected stream current."""
+        newest = next((one for _position, one in sorted(self._sets.items(), reverse=True) if one), None)
+        return {name: one.current_at for name, one in newest.about.streams.items()} if newest else {}
+
+    def results(self, account: str) -> tuple[list[Json], list[Json]]:
+        """The entries of `timeline` and of `ambiguous_removals`."""
+        sets = [one for _position, one in sorted(self._sets.items()) if one]
+        offset = sets[-1].about.timing.clock_offset if sets else 0
+        times = sorted(
+            {one.recovery_ns for sightings, _timeline in self._known.values() for one in sightings if one.recovery_ns}
+        )
+        events, ambiguous = [], []
+        for name, timeline in self._timelines.items():
+            accepted = (gone.given_up for one in sets if (gone := one.about.vanished.get(name)) and gone.given_up)
+            timeline.settle(time.time_ns() + offset, max((in_ns(one) + offset for one in accepted), default=0))
+            named = {"account": account, "stream": name}
+            events += [(one.period[::-1], {**named, **_entry(one, timeline, times)}) for one in timeline.events]
+            ambiguous += [{**named, **one.dump()} for one in timeline.ambiguities.values()]
+        return [entry for _period, entry in sorted(events, key=lambda one: one[0])], ambiguous
+
+
+def _absence(one: _Set, name: str, position: int, seen_ns: int) -> Absence | None:
+    """Whether a set shows that the stream is gone, which was last seen at `seen_ns`."""
+    member, gone = one.about.streams.get(name), one.about.vanished.get(name)
+    # An incomplete set can be one host's part of the account.
+    if not (member.fate if member else one.about.complete or (gone and not gone.exists)):
+        return None
+    # Retention can have removed the set of the run that first missed it.
+    noticed = in_ns(gone.since) + one.about.timing.clock_offset if gone else 0
+    first = noticed if seen_ns < noticed < one.finished_ns else one.finished_ns
+    until = max(one.finished_ns, in_ns(one.about.checked) if one.about.checked else 0)
+    return Absence(first, until, (position, position), replaced=bool(member and member.fate == WENT_BACK))
+
+
+def _entry(event: Event, timeline: Timeline, times: t.Sequence[int]) -> Json:
+    """`times`: the recovery points of the account. They stand in before the stream's first one."""
+    first, last = event.period
+    recovery = event.earlier.recovery_ns if event.earlier else 0
+    if not isinstance(event.earlier, Point) and (earlier := bisect.bisect_left(times, first)):
+        recovery = max(recovery, times[earlier - 1])
+    stream = timeline.newest or event.earlier
+    mergeable = not isinstance(stream, Point) or stream.state.traits.mergeable
+    return {
+        "event": event.kind,
+        "from": time_text(first),
+        "to": time_text(last),
+        "recovery_point": time_text(recovery) if recovery else None,
+        "consumer": event.consumer or None,
+        "changes": list(event.changes),
+        "messages": event.messages,
+        "loss": event.loss or None,
+        "on_conflict": ("merge" if mergeable else "replace") if event.loss == "open" else None,
+        "msg": event.text,
+    }
+
+
+class _Chain:
+    """Adds the points of a chain that no opened set has to `sightings`. `last`: its newest point, from `opened`."""
+
+    def __init__(
+        self, name: str, last: Point, opened: OpenedSet, sightings: list[Sighting], check: t.Callable[[], None]
+    ) -> None:
+        self._name, self._last, self._opened, self._sightings, self._check = name, last, opened, sightings, check
+        self._numbers = {one.number for one in self._own()}
+        self._moments: t.Sequence[t.Callable[[], Moment]] = ()
+
+    def _own(self) -> list[Point]:
+        return [one for one in self._sightings if isinstance(one, Point) and one.chain == self._last.chain]
+
+    def add_points(self, effort: _Effort, *, may_download: bool) -> None:
+        """In a store, increments come only with their messages. So they are read only to narrow an event down."""
+        is_local, is_first = self._opened.is_local, next(self._points()).chain == self._last.chain
+        if not (is_local or is_first or (may_download and any(self._gaps()))):
+            return
+        if (manifest := self._opened.manifests([self._name]).get(self._name)) is None:
+            return
+        if not is_local:
+            self._add_base(manifest)
+        if is_local or (may_download and any(high - low > 1 for low, high in self._gaps())):
+            with self._opened.files(self._name, tails_of(manifest)) as directory:
+                paths = [os.path.join(directory, one) for one in tails_of(manifest)]
+                self._moments = indexed_moments(paths, self._last.number)
+                self._load([one + 1 for one in effort.first(self._last.number) if one + 1 not in self._numbers])
+                self._add_base(manifest)
+                _bisect(self._numbers, self._load, self._gaps, effort.steps)
+                self._add_idle_times()
+
+    def _points(self) -> t.Iterator[Point]:
+        return (one for one in self._sightings if isinstance(one, Point))
+
+    def _gaps(self) -> t.Iterator[tuple[int, int]]:
+        for earlier, later in Timeline(self._sightings).uncertain():
+            if isinstance(later, Point) and later.chain == self._last.chain and later.number:
+                yield (
+                    earlier.number if isinstance(earlier, Point) and earlier.chain == later.chain else -1,
+                    later.number,
+                )
+
+    def _add_base(self, manifest: Manifest) -> None:
+        """Add the full backup, whose set may be gone."""
+        if 0 in self._numbers:
+            return
+        with self._opened.files(self._name, [BASE_JSON]) as directory:
+            content, problems = read_backup_json(directory)
+        if problems:
+            raise FormatError(problems[0].id, problems[0].message, BASE_JSON)
+        chain, state = manifest.chain or {}, StreamState(content["state"])
+        since, following = in_ns(chain["since"]), self._own()[0].consumers or {}
+        # Their positions at that time are unknown, so they must prove no purge.
+        stayed = {
+            name: one._replace(deliveries=0, pending=0) for name, one in following.items() if one.created <= since
+        }
+        consumers = stayed if len(stayed) >= state.consumer_count else None
+        if consumers is None and self._opened.is_local:
+            # Only the snapshot has the consumers that were deleted before the next recovery point.
+            stored = open_snapshot(find_data(directory)[0], known=state.bytes).consumers
+            archived = (ConsumerRecord.archived(one.name, one.config, summed(one.state)) for one in stored)
+            consumers = {**durables((*archived, *map(ConsumerRecord.load, chain.get("consumers", ())))), **stayed}
+        self._insert(self._last.earlier(0, since, content["config"], state, consumers))
+
+    def _load(self, numbers: t.Sequence[int]) -> None:
+        for number in numbers:
+            self._check()
+            one = self._moments[number - 1]()
+            consumers = durables(map(ConsumerRecord.load, one.consumers))
+            self._insert(self._last.earlier(number, one.time_ns, one.config, one.state, consumers))
+
+    def _insert(self, point: Point) -> None:
+        # A consolidated chain begins at the time of the last point of the one before.
+        bisect.insort_right(self._sightings, point, key=lambda one: one.first_ns)
+        self._numbers.add(point.number)
+
+    def _add_idle_times(self) -> None:
+        """An idle stream gets no increments. The one after an event says until when it was unchanged."""
+        following = {low for low, high in self._gaps() if high == low + 1}
+        for at, one in enumerate(self._sightings):
+            if isinstance(one, Point) and one.chain == self._last.chain and one.number in following:
+                until = self._moments[one.number]().unchanged_until
+                self._sightings[at] = dataclasses.replace(one, until_ns=max(one.until_ns, until))

@@ -1,0 +1,8 @@
+---
+- name: Show the recovery window and the timeline
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: runbook
+    rolespec_validate: false
+  vars:
+    common_verb: history

@@ -1,0 +1,118 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The playbook history, and the commands that it prints."""
+
+import re
+import threading
+
+import pyrage
+import pytest
+
+from integration import rounds
+from integration.reading.kit import Repository
+from integration.runbook import Runbooks
+from servers import oracle
+from servers.object_store import ObjectStore
+from tools import checkout
+
+
+def test_the_readme_leads_from_a_purge_to_its_undo(make_server, tmp_path):
+    with ObjectStore() as s3:
+        own, key, ended = (
+            Repository(make_server(), "s3", tmp_path, s3),
+            pyrage.x25519.Identity.generate(),
+            threading.Event(),
+        )
+        (tmp_path / "key").write_text(str(key))
+        own.where["identity_file"], own.writing = str(tmp_path / "key"), {"recipients": [str(key.to_public())]}
+        runbooks = Runbooks(
+            own.server,
+            tmp_path,
+            jetstream_repository=own.where["path"].removesuffix("/APP"),
+            jetstream_store=s3.options,
+            jetstream_identity_file=own.where["identity_file"],
+        )
+        own.create("ORDERS", 50, max_age=7 * 86400 * 10**9)
+        own.consumer("ORDERS", "worker")
+
+        def publish():
+            while not ended.wait(0.02):
+                own.publish("ORDERS", 1)
+
+        publisher = threading.Thread(target=publish)
+        with own.following() as saved:
+            publisher.start()
+            try:
+                saved()
+                before = oracle.dump(own.server, "ORDERS")
+                saved()
+                own.ask("STREAM.PURGE.ORDERS")
+                saved()
+            finally:
+                ended.set()
+                publisher.join()
+            after = oracle.dump(own.server, "ORDERS")
+
+            broken = (checkout.ROOT / "README.md").read_text().partition("\n## Something is broken")[2]
+            (verb,) = re.findall(
+                r"\| \[[^]]*purged[^|]*\| `ansible-playbook -i inventory.yml natsops.jetstream.(\w+)`", broken
+            )
+            shown = runbooks.run(verb)
+            assert (shown.code, shown.report["changed"], shown.recap["changed"]) == (0, False, 0), shown.output
+            assert re.search(
+                r"Recovery window:.*Any time from.*Timeline:.*APP > ORDERS +PURGED", shown.output, re.DOTALL
+            )
+            (command,) = shown.report["next"]
+            assert f"next: {command}" in shown.output
+            planned = runbooks.paste(command)
+            assert (planned.code, oracle.dump(own.server, "ORDERS")) == (0, after), planned.output
+            done = runbooks.paste(command.removesuffix(" --check"))
+            assert done.report["outcome"] == "done", done.output
+            restored = oracle.dump(own.server, "ORDERS")
+            assert (restored[: len(before)], restored[-len(after) :]) == (before, after)
+            saved()
+        again = runbooks.run(verb)
+        assert (again.report["next"], "A later restore undid this" in " ".join(again.output.split())) == ([], True)
+
+
+@pytest.fixture
+def runbooks(make_server, tmp_path):
+    """ORDERS and T[1] of APP are lost, and OTHER is intact."""
+    own = Repository(make_server(), "directory", tmp_path)
+    found = Runbooks(own.server, tmp_path)
+    for name in ("ORDERS", "T[1]", "T1"):
+        own.create(name, 3)
+    oracle.ask(own.server, "STREAM.CREATE.FINE", {"name": "FINE"}, "other")
+    assert found.run("backup").code == 0
+    rounds.delete(own.server, ["ORDERS", "T[1]"])
+    assert found.run("backup").code == 0
+    return found
+
+
+def test_deleted_streams_come_back_by_the_printed_commands(runbooks):
+    shown = runbooks.run("history", history_account="APP")
+    assert shown.names("2 open losses", "APP > ORDERS"), shown.output
+    assert "## Timeline" in max(runbooks.reports.glob("history-*.md")).read_text()
+    for command in shown.report["next"]:
+        assert runbooks.paste(command.removesuffix(" --check")).code == 0
+    assert {name: len(held) for name, held in oracle.messages(runbooks.cluster).items()} == dict.fromkeys(
+        ("ORDERS", "T[1]", "T1"), 3
+    )
+
+
+def test_the_selection(runbooks):
+    other = runbooks.run("history", history_streams=["FINE"])
+    assert (other.report["next"], other.report["warnings"], other.names("no open loss")) == ([], [], True)
+    assert "TYPO" in runbooks.run("history", history_streams=["TYPO"]).report["warnings"][0]
+    wrong = runbooks.run("history", history_account="APPP")
+    assert (wrong.code, wrong.names("Did you mean APP?")) == (2, True), wrong.output
+
+
+def test_a_job_names_the_workflow(runbooks):
+    shown = runbooks.run("history", history_streams=["ORDERS"], awx_job_id=1)
+    (launch,) = shown.report["next"]
+    assert re.fullmatch(
+        r"workflow NATS restore with approval with Account: APP; Before: \S+Z; On conflict: merge; Streams: ORDERS",
+        launch,
+    )
