@@ -15,12 +15,13 @@ import typing as t
 
 from .._base import values
 from .._base.directories import temporary_directory
-from .._base.files import ANY, file_size, update_private_file, why
+from .._base.files import ANY, file_size, why
 from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.paths import is_address
+from .._base.private_file import Chunk, update_private_file
 from .._base.text import count, size
-from .._base.threads import to_its_end
+from .._base.threads import read_ahead, to_its_end
 from .._base.writable import obstacle
 from .._nats.errors import OptionsError
 from .._nats.kv import check_bucket_name, stream_of
@@ -35,7 +36,6 @@ from .._repository.local.messages import reading_data
 from .._repository.local.sets import is_set_name
 from .._repository.repository import Repository, Stop
 from .._repository.window import Behind
-from .._restore.export.lines import encode_lines
 from .._restore.export.objects import StoredObject
 from .._restore.export.revisions import Revisions
 from .._restore.export.source import Source
@@ -43,8 +43,9 @@ from .._restore.export.summary import MOST_LISTED, Summary
 from .._restore.keys.revisions import has_wildcard
 from .._restore.keys.spool import Spool
 from .._restore.recovery_point import ends_before, reached
+from .._snapshot.batch import Batch
+from .._snapshot.json_lines import encode_lines
 from .._snapshot.rewrite import content_filters
-from .._snapshot.v2.encode import Columns
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared import sets
@@ -141,10 +142,10 @@ class _Export:
             self._warnings += source.warnings
             if self._object:
                 stored = StoredObject(source, self._object)
-                self._write(b"".join(self._summary.add(one).payloads) for one in stored.messages())
+                self._write(stored.content(self._summary.add))
                 self._values["object"] = stored.values()
             else:
-                self._write_lines(source.messages())
+                self._write_lines(source.batches())
                 self._warnings += unmatched_filters(source.unmatched, chosen, "message")
 
     async def revisions(self, source: AccountSource | StreamSource, spool: Spool) -> Outcome:
@@ -155,7 +156,7 @@ class _Export:
         revisions = Revisions(spool, chosen)
 
         def write() -> None:
-            self._write_lines(revisions.messages())
+            self._write_lines(revisions.batches())
             if revisions.unmatched.intersection(chosen.subjects):
                 text = f"No backup has a revision of key {self._key!r} in the selected range. Check the spelling."
                 self._warnings.append(Note("key_unmatched", text, cause="no_revision", stream=self._values["stream"]))
@@ -190,11 +191,11 @@ class _Export:
         if self._key or self._object:
             _require_kind(backup.stream, *(("key", "KV_") if self._key else ("object", "OBJ_")))
 
-    def _write_lines(self, messages: t.Iterable[Columns]) -> None:
-        counted = map(self._summary.add, messages)
-        self._write(map(encode_lines, counted) if self.dest else (b"" for _one in counted))
+    def _write_lines(self, batches: t.Iterable[Batch]) -> None:
+        with read_ahead(map(self._summary.add, batches)) as counted:
+            self._write(encode_lines(counted) if self.dest else (b"" for _one in counted))
 
-    def _write(self, chunks: t.Iterable[bytes]) -> None:
+    def _write(self, chunks: t.Iterable[Chunk]) -> None:
         if not self.dest:
             collections.deque(chunks, maxlen=0)
             return

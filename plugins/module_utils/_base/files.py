@@ -7,13 +7,11 @@
 from __future__ import annotations
 
 import codecs
-import collections
 import contextlib
 import dataclasses
 import errno
 import fcntl
 import functools
-import itertools
 import os
 import re
 import secrets
@@ -45,7 +43,6 @@ _DIRECTORY = os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC
 _NEW = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC
 _TAG = ".natsops-new"
 _LONGEST = 200
-_PRIVATE = 0o600
 # A file is written in moments. What is older was left by a run that was killed.
 _STALE = 3600.0
 AnyPath = t.Union[str, "os.PathLike[str]"]
@@ -516,27 +513,24 @@ def replace_file(
     - `within`: descriptor of the directory. Then only the last part of `path` counts.
     - `mode`: permissions of the file, if others may read it. If all may, it keeps the owner of the old file.
     """
-    with _replacing(path, same, within, mode) as write:
-        write(content)
+    with replacing(path, same=same, within=within, mode=mode) as descriptor, naming(path):
+        write_all(descriptor, content)
 
 
 @contextlib.contextmanager
-def _replacing(
-    path: AnyPath, same: tuple[int, int] | None = None, within: int | None = None, mode: int | None = None
-) -> t.Iterator[t.Callable[[bytes], None]]:
-    """Yield a function that appends to the new file. If the block raises an error, nothing is left of that file."""
+def naming(path: AnyPath) -> t.Iterator[None]:
+    """Raise each OSError of the block as a FileError about `path`, in place of its temporary file."""
+    try:
+        yield
+    except OSError as exc:
+        raise FileError(exc.errno or 0, explained(exc, path).strerror or str(exc), os.fspath(path)) from exc
 
-    @contextlib.contextmanager
-    def naming_path() -> t.Iterator[None]:
-        try:
-            yield
-        except OSError as exc:
-            raise FileError(exc.errno or 0, explained(exc, path).strerror or str(exc), os.fspath(path)) from exc
 
-    def write(content: bytes) -> None:
-        with naming_path():
-            write_all(descriptor, content)
-
+@contextlib.contextmanager
+def replacing(
+    path: AnyPath, *, same: tuple[int, int] | None = None, within: int | None = None, mode: int | None = None
+) -> t.Iterator[int]:
+    """As `replace_file`, for a block that writes to the new file's descriptor. An error removes that file."""
     parent, name = os.path.split(os.path.abspath(path))
     with closing(os.dup(within) if within is not None else open_directory(parent)) as offset:
         found = os.fstat(offset)
@@ -546,59 +540,22 @@ def _replacing(
         _clear_stale(offset, name)
         temporary = temporary_name(name)
         try:
-            with naming_path():
+            with naming(path):
                 like = _owned_file(name, offset) if (mode or 0) & stat.S_IROTH else None
                 descriptor = create(temporary, within=offset, like=like)
             with closing(descriptor):
-                yield write
-                with naming_path():
+                yield descriptor
+                with naming(path):
                     if mode is not None:
                         os.fchmod(descriptor, mode)
                     os.fsync(descriptor)
-            with naming_path():
+            with naming(path):
                 os.replace(temporary, name, src_dir_fd=offset, dst_dir_fd=offset)
                 os.fsync(offset)
         except BaseException:
             with contextlib.suppress(OSError):
                 os.unlink(temporary, dir_fd=offset)
             raise
-
-
-def update_private_file(path: str, chunks: t.Iterable[bytes], *, check: bool) -> bool:
-    """`replace_file`, unless the file has this content and mode 0600 already. Returns whether it had not.
-
-    It takes all `chunks`, also with `check`, which writes nothing. Errors of their source pass as they are.
-    """
-    rest, equal = iter(chunks), 0
-    with contextlib.ExitStack() as stack:
-        try:
-            old = stack.enter_context(closing(open_descriptor(path, ANY)))
-        except FileNotFoundError:
-            old = -1
-
-        def read(size: int, offset: int) -> bytes:
-            with explaining(path):
-                return os.pread(old, size, offset)
-
-        if old >= 0 and stat.S_IMODE(os.fstat(old).st_mode) == _PRIVATE:
-            for chunk in rest:
-                if read(len(chunk), equal) != chunk:
-                    rest = itertools.chain((chunk,), rest)
-                    break
-                equal += len(chunk)
-            else:
-                if os.fstat(old).st_size == equal:
-                    return False
-        if check:
-            collections.deque(rest, maxlen=0)
-            return True
-        make_directories(os.path.dirname(path))
-        with _replacing(path, mode=_PRIVATE) as write:
-            for offset in range(0, equal, _MIB):
-                write(read(min(_MIB, equal - offset), offset))
-            for chunk in rest:
-                write(chunk)
-    return True
 
 
 def _owned_file(name: str, within: int) -> os.stat_result | None:

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import itertools
 import os
 import queue
 import threading
 import time
 import typing as t
+from concurrent.futures import ThreadPoolExecutor
 
 Job = t.Callable[[], None]
 T = t.TypeVar("T")
@@ -25,6 +27,21 @@ def processors() -> int:
     if affinity is None:
         return min(_MOST, os.cpu_count() or 1)
     return min(_MOST, len(affinity(0)))
+
+
+@contextlib.contextmanager
+def read_ahead(items: t.Iterable[T]) -> t.Iterator[t.Iterator[T]]:
+    """Yield the same items, while a thread produces the next one. The thread has ended when the block does."""
+    source = iter(items)
+    with ThreadPoolExecutor(1) as pool:
+
+        def each() -> t.Iterator[T]:
+            coming = pool.submit(list, itertools.islice(source, 1))
+            while ready := coming.result():
+                coming = pool.submit(list, itertools.islice(source, 1))
+                yield from t.cast("list[T]", ready)
+
+        yield each()
 
 
 class Worker:

@@ -4,15 +4,20 @@
 
 """Every engine selects and encodes the same messages as a list comprehension does."""
 
+import base64
+import contextlib
+import datetime
 import io
+import json
 import random
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.subjects import matches, matching
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.batch import messages_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import engine as engines
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import kernels, s2, varint
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import json_kernel, kernels, s2, varint
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.json_lines import encode_lines
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.combine import _merged
@@ -38,7 +43,7 @@ class Interpreted(engines.Engine):
         return bytearray(size)
 
 
-INTERPRETED = Interpreted("interpreted", {one.__name__: one for one in kernels.KERNELS})
+INTERPRETED = Interpreted("interpreted", {one.__name__: one for one in (*kernels.KERNELS, *json_kernel.KERNELS)})
 
 
 @pytest.fixture(scope="module", params=["python", "interpreted", "compiled"])
@@ -156,3 +161,59 @@ def test_untouched_frames_are_copied(tmp_path, monkeypatch, v1):
     assert sum(one.kind == s2.COMPRESSED for one in s2.FrameParser().feed(out.getvalue())) >= 2
     plain.write_bytes(out.getvalue())
     assert [one.payload for one in open_snapshot(plain).messages()] == [one[3] for one in messages[:1990]]
+
+
+def as_json(one):
+    whole = datetime.datetime(1970, 1, 1) + datetime.timedelta(seconds=one.time_ns // 10**9)
+    line = {
+        "subject": one.subject.encode(errors="surrogateescape").decode(errors="replace"),
+        "seq": one.sequence,
+        **{
+            name: base64.b64encode(value).decode()
+            for name, value in (("hdrs", one.header), ("data", one.payload))
+            if value
+        },
+        "time": whole.isoformat() + f".{one.time_ns % 10**9:09d}".rstrip("0").rstrip(".") + "Z",
+    }
+    with contextlib.suppress(UnicodeDecodeError):
+        line["text"] = one.payload.decode()
+    return line
+
+
+_EDGES = (b"\xc0\x80", b"\xe0\x9f\xbf", b"\xed\xa0\x80", b"\xf0\x8f\xbf\xbf", b"\xf4\x90\x80\x80", b"\xe2\x80", b"\x80")
+_CHARACTERS = st.text(max_size=5) | st.text('"\\\b\t\n\v\f\r\0\x1f\x7f\x80\x85\u2028\u2029\u07ff\u0800\uffff\U0010ffff')
+_BYTES = st.lists(_CHARACTERS.map(str.encode) | st.sampled_from(_EDGES) | st.binary(max_size=4), max_size=3).map(
+    b"".join
+)
+# Any time, whole seconds, and the days around leap days and new years.
+_TIMES = st.one_of(
+    st.integers(1, 2**63 - 1),
+    st.integers(1, 2**33).map(lambda one: one * 10**9),
+    st.builds(
+        lambda year, month, days: (
+            int(datetime.datetime(year, month, 1, tzinfo=datetime.timezone.utc).timestamp() - days * 86400) * 10**9
+        ),
+        st.sampled_from([2000, 2027, 2028, 2100]),
+        st.sampled_from([1, 3]),
+        st.integers(0, 2),
+    ),
+)
+
+
+@settings(deadline=None, max_examples=200)
+@given(
+    rows=st.lists(st.tuples(_TIMES, _BYTES, _BYTES, _BYTES), min_size=1, max_size=3),
+    digits=st.integers(0, 18),
+    v1=st.booleans(),
+)
+def test_json_lines(engine, rows, digits, v1):
+    messages = [
+        Message(
+            max(10**digits - 1, 1) + at, time, f"a{subject.decode(errors='surrogateescape')}", header, len(data), data
+        )
+        for at, (time, subject, header, data) in enumerate(rows)
+    ]
+    batch = batch_of(messages, engine)
+    lines = b"".join(encode_lines([as_records(batch) if v1 and digits < 16 else batch]))
+    assert [json.loads(one) for one in lines.decode().splitlines()] == list(map(as_json, messages))
+    assert lines == next(encode_lines([batch_of(messages)])), "a host with numba would rewrite the export of one without"

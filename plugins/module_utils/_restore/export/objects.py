@@ -17,8 +17,8 @@ from ..._base.text import count, listing, moment
 from ..._base.times import format_ns
 from ..._nats.model import Json
 from ..._repository.errors import InvalidBackupError, RestoreError
+from ..._snapshot.batch import Batch
 from ..._snapshot.data import MOST_METADATA
-from ..._snapshot.v2.encode import Columns
 from .source import Source
 
 _LINK = s.record({"bucket": s.text}, {"name": s.text})
@@ -41,16 +41,16 @@ class StoredObject:
                 raise self._absent(f"is a link to {target}bucket {link['bucket']}. Read the backup of that bucket.")
             self._info, self._time, bucket = self._find(link["name"])
 
-    def _read(self, subject: str) -> t.Iterator[Columns]:
-        return self._source.messages(dataclasses.replace(self._source.selection, subjects=(subject,)))
+    def _read(self, subject: str) -> t.Iterator[Batch]:
+        return self._source.batches(dataclasses.replace(self._source.selection, subjects=(subject,)))
 
     def _find(self, name: str) -> tuple[Json, str, str]:
         """Its metadata, their time, and the bucket in their subject: a mirror has the subjects of its origin."""
         # Clients differ in the padding.
         wanted = base64.urlsafe_b64encode(name.encode("utf-8", "surrogateescape")).rstrip(b"=")
         found, others = None, dict[bytes, None]()
-        for messages in self._read("$O.*.M.*"):
-            for subject, time_ns, payload in zip(messages.subjects, messages.times, messages.payloads):
+        for batch in self._read("$O.*.M.*"):
+            for subject, time_ns, payload in zip(batch.subjects, batch.times, batch.contents()[1]):
                 _root, bucket, _kind, encoded = subject.rstrip(b"=").split(b".")
                 if encoded == wanted:
                     found = payload, format_ns(time_ns), bucket.decode(errors="replace")
@@ -69,14 +69,13 @@ class StoredObject:
             raise self._absent(f"was deleted at {moment(found[1])}. Set before to an earlier time.", name)
         return info, found[1], found[2]
 
-    def messages(self) -> t.Iterator[Columns]:
-        """Its chunks. Raises InvalidBackupError after the last one, unless they have its size and digest."""
+    def content(self, seen: t.Callable[[Batch], Batch]) -> t.Iterator[bytes]:
+        """Raises InvalidBackupError after the last piece, unless it has its size and digest. `seen` gets the chunks."""
         digest, size = hashlib.sha256(), 0
-        for messages in self._read(f"$O.*.C.{self._info.get('nuid')}"):
-            for chunk in messages.payloads:
-                digest.update(chunk)
-                size += len(chunk)
-            yield messages
+        for batch in self._read(f"$O.*.C.{self._info.get('nuid')}"):
+            digest.update(piece := b"".join(seen(batch).contents()[1]))
+            size += len(piece)
+            yield piece
         if size != (expected := self._info.get("size") or 0):
             raise self._damaged(f"its chunks have {count(size, 'byte')} instead of {expected:,}")
         algorithm, _equals, encoded = str(self._info.get("digest") or "").partition("=")

@@ -21,9 +21,11 @@ from ..._repository.local.chain import chained, open_backup, without_later_damag
 from ..._repository.local.merge_log import backup_id
 from ..._repository.local.messages import reading_data
 from ..._repository.local.sets import in_ns, is_set_name
+from ..._snapshot.batch import Batch, messages_of
 from ..._snapshot.reader import open_snapshot
 from ..._snapshot.rewrite.selection import Selection
-from ..._snapshot.v2.encode import Columns
+from ..._snapshot.v2.reader import Message
+from ..._snapshot.v2.scanner import batch_of
 from ..keys.spool import Spool
 from .source import Stop, selected
 
@@ -43,12 +45,11 @@ class Revisions:
             if chained(backup):
                 increments = open_backup(backup, data, self._selection.until_ns, stop).new_batches(stop)
                 batches = itertools.chain(batches, increments)
-            for messages in selected(batches, self._selection, self.unmatched, stop):
-                for sequence, time_ns, subject, header, payload in zip(*messages):
-                    # A merge can change the sequence of a message, but not its time.
-                    digest = hashlib.sha256(header + payload).digest()
-                    places = self._spool.keep(header), self._spool.keep(payload)
-                    self._spool.add((time_ns, self.backups, sequence, digest, subject, *places))
+            for one in messages_of(selected(batches, self._selection, self.unmatched, stop)):
+                # A merge can change the sequence of a message, but not its time.
+                digest = hashlib.sha256(one.header + (payload := one.payload or b"")).digest()
+                places = self._spool.keep(one.header), self._spool.keep(payload)
+                self._spool.add((one.time_ns, self.backups, one.sequence, digest, one.subject, *places))
 
     def add_retained(self, reader: RepositoryReader, stream: str, stop: Stop) -> bool:
         """Read the retained backups of a stream that can have selected messages. Returns whether it has any backup.
@@ -79,16 +80,15 @@ class Revisions:
                 if until is not None and backup.manifest and backup.manifest.recovery_ns >= until:
                     return
 
-    def messages(self) -> t.Iterator[Columns]:
+    def batches(self) -> t.Iterator[Batch]:
         """Each revision once, the oldest first. It has the sequence of the first backup with it."""
         for time_ns, records in itertools.groupby(self._spool.records(), operator.itemgetter(0)):
             seen = set[bytes]()
             for _time, _backup, sequence, digest, subject, header, payload in records:
                 if digest not in seen:
                     seen.add(digest)
-                    yield Columns(
-                        [sequence], [time_ns], [subject], [self._spool.read(header)], [self._spool.read(payload)]
-                    )
+                    block, data = self._spool.read(header), self._spool.read(payload)
+                    yield batch_of([Message(sequence, time_ns, subject, block, len(data), data)])
 
 
 def _distinct(reader: RepositoryReader, stream: str) -> list[Backup]:

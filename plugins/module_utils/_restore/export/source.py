@@ -16,7 +16,6 @@ from ..._repository.local.chain import chained, lies_between, open_messages, sel
 from ..._repository.local.messages import require_readable
 from ..._snapshot.batch import Batch
 from ..._snapshot.rewrite.selection import Selection
-from ..._snapshot.v2.encode import Columns
 from ..recovery_point import complete_until
 
 if t.TYPE_CHECKING:
@@ -25,11 +24,9 @@ if t.TYPE_CHECKING:
 Stop = t.Callable[[], bool]
 
 
-def selected(batches: t.Iterable[Batch], selection: Selection, unmatched: set[str], stop: Stop) -> t.Iterator[Columns]:
+def selected(batches: t.Iterable[Batch], selection: Selection, unmatched: set[str], stop: Stop) -> t.Iterator[Batch]:
     """The selected messages. Raises BackupError if `stop` has ended the batches, which then look complete."""
-    for batch in batches:
-        if one := selection.of(batch, unmatched):
-            yield Columns(one.sequences, one.times, one.subjects, *one.contents())
+    yield from filter(None, (selection.of(batch, unmatched) for batch in batches))
     if stop():
         raise BackupError("Interrupted while reading the backup.", error="interrupted")
 
@@ -57,6 +54,6 @@ class Source:
                 )
                 self.warnings.append(Note("moment_between", text, cause="increments", stream=backup.stream))
 
-    def messages(self, selection: Selection | None = None) -> t.Iterator[Columns]:
+    def batches(self, selection: Selection | None = None) -> t.Iterator[Batch]:
         """One pass over the backup, with its own selection or another one."""
         return selected(self._snapshot.batches(self._stop), selection or self.selection, self.unmatched, self._stop)

@@ -13,9 +13,11 @@ import typing as t
 
 from ..._base.times import format_ns
 from ..._nats.model import Json
-from ..._snapshot.v2.encode import Columns
+from ..._snapshot.batch import Batch
+from ..._snapshot.json_lines import encode_lines
+from ..._snapshot.v2.reader import Message
+from ..._snapshot.v2.scanner import batch_of
 from ..keys.value import operation
-from .lines import encode_lines
 
 #: Subjects with a count of their own, and listed messages.
 MOST_SUBJECTS, MOST_LISTED = 10_000, 1_000
@@ -29,33 +31,33 @@ class Summary:
     def __init__(self, limit: int, *, show: bool, revisions: bool = False) -> None:
         self._limit, self._show, self._revisions = limit, show, revisions
         self._subjects = collections.Counter[bytes]()
-        self._listed = collections.deque[tuple[Json, Columns | None]](maxlen=limit)
+        self._listed = collections.deque[tuple[Json, Message | None]](maxlen=limit)
         self.count = 0
 
-    def add(self, messages: Columns) -> Columns:
+    def add(self, batch: Batch) -> Batch:
         """Take the next messages, and return them."""
-        subjects, number = self._subjects, len(messages.sequences)
+        subjects, number = self._subjects, len(batch)
         if len(subjects) < MOST_SUBJECTS:
-            subjects.update(messages.subjects)
+            subjects.update(batch.subjects)
             while len(subjects) > MOST_SUBJECTS:
                 subjects.popitem()  # the newest one, so the remaining counts stay exact
         else:
-            subjects.update(filter(subjects.__contains__, messages.subjects))
-        last, first = range(max(number - self._limit, 0), number), range(min(number, self._limit - self.count))
-        for index in last if self._revisions else first:
-            self._list(Columns._make(column[index : index + 1] for column in messages))
+            subjects.update(filter(subjects.__contains__, batch.subjects))
+        wanted = min(number, self._limit if self._revisions else max(self._limit - self.count, 0))
+        for one in batch.spans([(number - wanted, number) if self._revisions else (0, wanted)]).messages():
+            self._list(one)
         self.count += number
-        return messages
+        return batch
 
-    def _list(self, one: Columns) -> None:
+    def _list(self, one: Message) -> None:
         entry = {
-            "subject": one.subjects[0].decode(errors="replace"),
-            "seq": one.sequences[0],
-            "time": format_ns(one.times[0]),
-            "size": len(one.payloads[0]),
-            **({"operation": operation(one.headers[0])} if self._revisions else {}),
+            "subject": one.subject.encode(errors="surrogateescape").decode(errors="replace"),
+            "seq": one.sequence,
+            "time": format_ns(one.time_ns),
+            "size": one.payload_size,
+            **({"operation": operation(one.header)} if self._revisions else {}),
         }
-        self._listed.append((entry, one if self._show and one.size <= _MOST_SHOWN else None))
+        self._listed.append((entry, one if self._show and _size(one) <= _MOST_SHOWN else None))
 
     def values(self) -> Json:
         """The fields of the result."""
@@ -70,10 +72,14 @@ class Summary:
             "revisions" if self._revisions else "messages": list(self._entries(list(self._listed)[::step]))[::step],
         }
 
-    def _entries(self, listed: t.Sequence[tuple[Json, Columns | None]]) -> t.Iterator[Json]:
-        totals = itertools.accumulate(one.size if one else 0 for _entry, one in listed)
+    def _entries(self, listed: t.Sequence[tuple[Json, Message | None]]) -> t.Iterator[Json]:
+        totals = itertools.accumulate(_size(one) if one else 0 for _entry, one in listed)
         for (entry, one), total in zip(listed, totals):
             if one and total <= _ALL_SHOWN:
-                yield {**entry, **json.loads(encode_lines(one))}
+                yield {**entry, **json.loads(b"".join(encode_lines([batch_of([one])])))}
             else:
                 yield {**entry, "payload_omitted": True} if self._show else entry
+
+
+def _size(one: Message) -> int:
+    return len(one.header) + one.payload_size

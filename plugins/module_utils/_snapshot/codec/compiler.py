@@ -11,9 +11,9 @@ import json
 import sys
 import typing as t
 
-from . import highway_kernel, kernels
+from . import highway_kernel, json_kernel, kernels
 
-MODULES = (kernels, highway_kernel)
+MODULES = (kernels, highway_kernel, json_kernel)
 #: The arguments of each kernel: n is an integer; B, q and Q are pointers to arrays with these type codes.
 SIGNATURES = {kernel: letters for module in MODULES for kernel, letters in module.KERNELS.items()}
 

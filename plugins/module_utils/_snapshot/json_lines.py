@@ -10,26 +10,40 @@ import binascii
 import typing as t
 from json.encoder import encode_basestring
 
-from ..._base.times import SECOND, format_ns, format_time
-from ..._snapshot.v2.encode import Columns
+from .._base.times import SECOND, format_ns, format_time
+from .batch import Batch
+from .codec.json_kernel import GROWTH, LINE, TEXT
 
 # JSON allows these in a string, but many programs take them for the end of a line.
 _LINE_ENDS = {"\x85": r"\u0085", "\u2028": r"\u2028", "\u2029": r"\u2029"}
 
 
-def encode_lines(messages: Columns) -> bytes:
-    """One line for each message. Like the server, it omits an empty `hdrs` or `data`.
+def encode_lines(batches: t.Iterable[Batch]) -> t.Iterator[bytes | memoryview]:
+    """The lines of each batch, which must not be empty. Like the server, they omit an empty `hdrs` or `data`.
 
-    It works on whole columns, because a dictionary and json.dumps for each message take five times as long.
+    Each chunk is valid only until the next one: clearing new memory would take longer than filling it.
     """
-    names = {one: encode_basestring(one.decode(errors="replace")) for one in set(messages.subjects)}
+    out = b""
+    for batch in batches:
+        engine, size = batch.engine, -1
+        if engine.kernels:
+            room = LINE * len(batch) + GROWTH * batch.totals().plain
+            out = out if room <= len(out) else engine.buffer(room)
+            size = engine.run("to_json_lines", batch.data, batch.rows, len(batch), batch.trailer, TEXT, out)
+        yield _plain_lines(batch) if size < 0 else memoryview(out)[:size]
+
+
+def _plain_lines(batch: Batch) -> bytes:
+    """It works on whole columns, because json.dumps for each message is several times slower."""
+    names = {one: encode_basestring(one.decode(errors="replace")) for one in set(batch.subjects)}
+    blocks, payloads = batch.contents()
     columns = zip(
-        map(names.__getitem__, messages.subjects),
-        messages.sequences,
-        _base64_fields("hdrs", messages.headers),
-        _base64_fields("data", messages.payloads),
-        _times(messages.times),
-        _text_fields(messages.payloads),
+        map(names.__getitem__, batch.subjects),
+        batch.sequences,
+        _base64_fields("hdrs", blocks),
+        _base64_fields("data", payloads),
+        _times(batch.times),
+        _text_fields(payloads),
     )
     lines = "".join(
         [
