@@ -20,6 +20,7 @@ _LOSSES = {
 }
 #: Streams with a lane of their own in the chart.
 _LANES = 10
+_RECENT = 7 * 86400
 
 
 def is_notable(event: Json) -> bool:
@@ -71,11 +72,17 @@ def chart(account: Json) -> str:
     window = account.get("recovery_window")
     if not (window or len(sets) > 1):
         return ""
-    axis = _Axis(window or {"from": sets[0], "to": sets[-1]})
+    restorable, span = account.get("restorable", {}), {"from": sets[0], "to": sets[-1]} if sets else {}
+    gaps: list[Json] = []
+    if window:
+        # A full backup begins a new window, but the history before it is still there.
+        earlier = (each for one in account["sets"] for each in one["continuous"])
+        recent = (one["from"] for one in earlier if seconds(window["to"]) - seconds(one["to"]) < _RECENT)
+        span = {"from": min((window["from"], *recent), key=seconds), "to": window["to"]}
+        gaps = [*window["gaps"], *(each for own in restorable.values() for each in own["gaps"])]
+    axis, ticks = _Axis(span), [{"from": one, "to": one} for one in sets]
     events = [one for one in account.get("timeline", ()) if one["recovery_point"] and axis.shows(one)]
-    ticks = [{"from": one, "to": one} for one in sets]
-    lanes = [axis.lane("All streams", [window] if window else ticks, window["gaps"] if window else (), events)]
-    restorable = account.get("restorable", {})
+    lanes = [axis.lane("All streams", [span] if window else ticks, gaps, events)]
     losses_first = sorted(events, key=lambda one: one["loss"] == "open")[::-1]
     with_gaps = (name for name, own in restorable.items() if window and any(map(axis.shows, own["gaps"])))
     names = list(dict.fromkeys((*(one["stream"] for one in losses_first), *with_gaps)))
@@ -84,10 +91,13 @@ def chart(account: Json) -> str:
         happened = [one for one in events if one["stream"] == name]
         lanes.append(axis.lane(name, own["ranges"], own["gaps"] if window else (), happened))
     more = f"; {count(len(names) - _LANES, 'more stream')} with events or gaps" if len(names) > _LANES else ""
+    title = "Recovery points"
+    if window:
+        title = "Recovery window" if span["from"] == window["from"] else "Recovery window and earlier history"
     key = {"range": "restorable", **({"gap": "gap"} if window else {}), "event": "event", "event loss": "open loss"}
     legend = "".join(f'<span><i class="{kind}"></i>{meaning}</span>' for kind, meaning in key.items())
     return (
-        f'<figure class="window"><figcaption><span>Recovery {"window" if window else "points"}{more}</span>'
+        f'<figure class="window"><figcaption><span>{title}{more}</span>'
         f'<span class="key">{legend}</span></figcaption>{"".join(lanes)}{axis.labels()}</figure>'
     )
 
@@ -110,7 +120,7 @@ class _Axis:
         """Marks that would cover each other are drawn once, so a lane has a bounded size."""
         marks: dict[tuple[str, float], str] = {}
         for kind, meaning, spans in (("range", "restorable", ranges), ("gap", "gap", gaps)):
-            for one in filter(self.shows, spans):
+            for one in sorted(filter(self.shows, spans), key=length):
                 left, right = self._percent(one["from"]), self._percent(one["to"])
                 style = f"left:{left:g}%;width:{round(right - left, 1):g}%"
                 marks[kind, left] = f'<i class="{kind}" style="{style}" title="{meaning}: {text(period(one))}"></i>'

@@ -216,4 +216,6 @@ def test_json_lines(engine, rows, digits, v1):
     batch = batch_of(messages, engine)
     lines = b"".join(encode_lines([as_records(batch) if v1 and digits < 16 else batch]))
     assert [json.loads(one) for one in lines.decode().splitlines()] == list(map(as_json, messages))
-    assert lines == next(encode_lines([batch_of(messages)])), "a host with numba would rewrite the export of one without"
+    assert lines == next(encode_lines([batch_of(messages)])), (
+        "a host with numba would rewrite the export of one without"
+    )
