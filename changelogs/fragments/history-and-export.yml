@@ -8,4 +8,5 @@ minor_changes:
   - jetstream_stream_restore, jetstream_account_restore - ``headers``, ``exclude_headers``, ``payload_match`` and
     ``exclude_payload_match`` select messages as ``nats backup edit`` does.
 bugfixes:
+  - Consumers that were restored from a rewritten V1 snapshot got a new creation time at each server start.
   - jetstream_kv_restore - it warns with ``repository_damaged`` if it passes over a damaged backup set.

@@ -567,7 +567,7 @@ timeline:
     recovery_point:
       description:
         - Last recovery point before the event. Pass it unchanged to the C(before) option of a restore or of
-          M(natsops.jetstream.jetstream_backup_messages).
+          M(natsops.jetstream.jetstream_backup_messages), and select this stream. Other streams have their own.
         - V(null) if the event precedes all retained backups.
       type: str
     consumer:
@@ -578,7 +578,7 @@ timeline:
       type: list
       elements: dict
     messages:
-      description: Number of messages that the event removed. It is a lower bound if the stream also removes messages itself.
+      description: Number of messages that the event removed. It is a lower bound.
       type: int
     loss:
       description:
@@ -587,7 +587,8 @@ timeline:
           backup or would have been removed by now anyway.
       type: str
     on_conflict:
-      description: For an open loss, the value of that restore option that undoes it. Otherwise V(null).
+      description: For an open loss, the value of that restore option that undoes it, after you have reverted any
+        RV(timeline[].changes). Otherwise V(null).
       type: str
     msg:
       description: Description of the event.

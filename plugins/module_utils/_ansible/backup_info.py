@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import dataclasses
-import functools
 import itertools
 import math
 import os
@@ -23,7 +22,7 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.checks.backup import Backup
 from .._repository.checks.batch import CheckResult, Share, check_backups
-from .._repository.checks.reader import BackupReader, Opener, Query, RepositoryReader, lone_backup
+from .._repository.checks.reader import BackupReader, Query, RepositoryReader
 from .._repository.checks.records import checked_json, drilled_json, last_drill
 from .._repository.checks.summary import account_in, describe_set
 from .._repository.errors import PathError
@@ -227,20 +226,20 @@ def _timeline(
     stop: t.Callable[[], bool],
 ) -> Json:
     """The results of the option timeline, for each repository and each backup outside of one. Adds to `warnings`."""
-    from .._repository.timeline.search import Search  # noqa: PLC0415  few runs need it, and it loads slowly
+    from .._repository.timeline.search import AccountHistory, Search  # noqa: PLC0415  it loads slowly
 
-    histories: list[tuple[str, list[Opener], RepositoryReader | None]] = [
-        (_account(reader, own), reader.openers(), reader) for reader, own in sets.items()
+    histories: list[tuple[str, AccountHistory, RepositoryReader | None]] = [
+        (_account(reader, own), AccountHistory.of(reader), reader) for reader, own in sets.items()
     ]
     for row in rows:
         if row.times and row.reader not in sets and (manifest := load_manifest(row.entry["path"])):
             account = row.entry.get("account_name") or manifest.account
-            histories.append((account, [functools.partial(lone_backup, row.entry["path"], manifest)], None))
+            histories.append((account, AccountHistory.of_backup(row.entry["path"], manifest), None))
     found: Json = {"timeline": [], "ambiguous_removals": [], "recovery_windows": []}
     names = set[str]()
-    for account, openers, reader in histories:
+    for account, history, reader in histories:
         with meter.waiting(f"Reading the timeline of {account}"):
-            search = Search(openers, *selected, stop)
+            search = Search(history, *selected, stop)
             if reader and (finished := reader.finished_sets()):
                 found["recovery_windows"].append({"account": account, **_window(reader, finished, search.current)})
         events, ambiguous = search.results(account)

@@ -95,11 +95,11 @@ def _report(params: t.Mapping[str, t.Any], dest: str, check: bool, stop: Stop) -
 
 def _add_timeline(reader: RepositoryReader, account: Json, stop: Stop) -> list[Note]:
     """Add the events to an account of the overview, unless the run lacks its key. Returns warnings."""
-    from .._repository.timeline.search import Search  # noqa: PLC0415  the metrics do without it, and it loads slowly
+    from .._repository.timeline.search import AccountHistory, Search  # noqa: PLC0415  metrics do without it
 
     if account.get("encrypted"):
         return []
-    search = Search(reader.openers(), ("*",), (), stop)
+    search = Search(AccountHistory.of(reader), ("*",), (), stop)
     account["timeline"] = list(filter(is_notable, search.results(account["account"])[0]))
     return [*search.warnings, *reader.warnings]
 

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import collections
+import json
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
@@ -65,7 +66,13 @@ def _undo(losses: t.Sequence[Event]) -> list[str]:
         {"restore_account": account, "restore_streams": sorted(own), "restore_before": at, "restore_on_conflict": how}
         for (account, at, how), own in streams.items()
     )
-    return [f"{commands.run('restore', one)} --check" for one in variables]
+    reverts = (
+        f"# A merge keeps the live configuration, so first set {change['field']} of {one['account']} > {one['stream']} "
+        f"back to {json.dumps(change['before'])}."
+        for one in chosen
+        for change in one["changes"]
+    )
+    return [*reverts, *(f"{commands.run('restore', one)} --check" for one in variables)]
 
 
 def _drop_row(one: Event) -> Json | None:

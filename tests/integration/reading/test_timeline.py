@@ -4,6 +4,7 @@
 """The timeline lists what a client did to a stream, and nothing that servers do by themselves."""
 
 import random
+import re
 import shutil
 import time
 from pathlib import Path
@@ -244,6 +245,97 @@ def test_a_purge_stands_out_from_them(make_repository, version):
     assert purged == dict.fromkeys(routines, "open")
 
 
+def copy_of(own, name, messages, **config):
+    own.ask(f"STREAM.CREATE.{name}", {"name": name, **config})
+    rounds.wait_messages(own.server, name, messages)
+
+
+def losses(own):
+    return {
+        one["stream"]: (one["event"], one["messages"], one["loss"]) for one in own.info()["timeline"] if one["loss"]
+    }
+
+
+@pytest.mark.parametrize("version", LINES)
+def test_new_messages_do_not_hide_a_loss(make_repository, version):
+    own = make_repository(version=version)
+    for name, retention in (("WORK", "workqueue"), ("INTEREST", "interest")):
+        own.create(name, retention=retention)
+        own.consumer(name, "worker")
+        own.publish(name, 100)
+    own.create("KV_b", **BUCKET)
+    for key in range(20):
+        own.publish("KV_b", 1, key)
+    for name in ("ORIGIN", "JUMP"):
+        own.create(name, 20)
+    copy_of(own, "MIRROR", 20, mirror={"name": "ORIGIN"})
+    own.backup()
+    for name in ("WORK", "INTEREST", "ORIGIN"):
+        own.ask(f"STREAM.PURGE.{name}")
+        own.publish(name, 120)
+    for name in ("WORK", "INTEREST"):
+        assert len(rounds.take(own.server, name, "worker", 110)) == 110
+    own.ask("STREAM.PURGE.JUMP", {"seq": 1_000_000})
+    rounds.delete(own.server, ["KV_b", "MIRROR"])
+    own.create("KV_b", 30, **BUCKET)
+    copy_of(own, "MIRROR", 120, mirror={"name": "ORIGIN"})
+    own.backup()
+    assert losses(own) == {
+        **dict.fromkeys(("WORK", "INTEREST"), ("purged", 100, "open")),
+        **dict.fromkeys(("ORIGIN", "JUMP"), ("purged", 20, "open")),
+        **dict.fromkeys(("KV_b", "MIRROR"), ("recreated", 20, "open")),
+    }
+
+
+def test_one_large_message_is_no_purge(make_repository):
+    own = make_repository()
+    own.create("S", 100, max_bytes=10_000)
+    own.backup()
+    rounds.publish(own.server, "S.x", bytes(9000))
+    own.publish("S", 40)
+    own.backup()
+    assert (own.events("S"), [one["cause"] for one in own.info()["ambiguous_removals"]]) == ([], ["limits"])
+
+
+@pytest.mark.parametrize("version", LINES)
+def test_a_merge_closes_a_loss_that_leaves_no_old_message(make_repository, version):
+    own = make_repository(version=version)
+    for name, config in (("QUEUE", {"retention": "workqueue"}), ("ORIGIN", {}), ("S", {})):
+        own.create(name, 10, **config)
+        own.consumer(name, "worker")
+    sourcing = {"sources": [{"name": "ORIGIN"}]}
+    copy_of(own, "SOURCING", 10, **sourcing)
+    own.backup()
+    for subject in ("PURGE.QUEUE", "PURGE.S", "DELETE.SOURCING"):
+        own.ask(f"STREAM.{subject}")
+    copy_of(own, "SOURCING", 10, **sourcing)
+    own.backup()
+    for one in own.info()["timeline"]:
+        if one["loss"]:
+            own.restore(before=one["recovery_point"], streams=[one["stream"]], on_conflict=one["on_conflict"])
+    assert len(rounds.take(own.server, "QUEUE", "worker", 10)) == 10
+    own.backup()
+    own.server.restart()
+    own.publish("S", 1)
+    own.backup()
+    assert [kinds(own.events(name)) for name in ("QUEUE", "S", "SOURCING")] == [
+        [first, "restored"] for first in ("purged", "purged", "recreated")
+    ]
+    assert {loss for _event, _messages, loss in losses(own).values()} == {"undone"}
+
+
+def test_a_recreated_consumer_goes_before_it_comes(make_repository):
+    own = make_repository()
+    own.create("S", 5)
+    own.consumer("S", "worker")
+    own.backup()
+    own.ask("CONSUMER.DELETE.S.worker")
+    own.consumer("S", "worker")
+    own.publish("S", 1)
+    own.backup()
+    assert kinds(own.events("S")) == [("consumer_deleted", "worker"), ("consumer_created", "worker")]
+
+
 def test_replaced_and_deleted_objects_are_no_events(make_repository, nats_cli, tmp_path):
     own = make_repository()
     (tmp_path / "file").write_bytes(b"x" * 300_000)
@@ -379,3 +471,22 @@ def test_bad_input(make_repository, tmp_path):
     (tmp_path / "other").mkdir()
     other = type(own)(own.server, "encrypted", tmp_path / "other").where["identity_file"]
     fails("jetstream_backup_info", {**own.where, "identity_file": other, "timeline": True}, "wrong_key")
+
+
+@pytest.mark.parametrize("kind", ["directory", "encrypted"])
+def test_the_report_draws_the_window_with_its_gaps_and_events(make_repository, tmp_path, kind):
+    own = make_repository(kind)
+    own.create("<S&", 5)
+    with own.following() as saved:
+        own.ask("STREAM.PURGE.<S&")
+        saved()
+    own.publish("<S&", 1)
+    own.backup("full")
+    options = {**own.where, "dest": str(tmp_path / "page.html")}
+    assert [works("jetstream_backup_report", options)["changed"] for _run in range(2)] == [True, False]
+    page = (tmp_path / "page.html").read_text()
+    lanes = dict(re.findall(r'<div class="lane"><b>([^<]+)</b>(.*?)</div>', page))
+    for name in ("All streams", "&lt;S&amp;"):
+        assert set(re.findall(r'class="([a-z ]+)"', lanes[name])) >= {"range", "gap", "event loss"}
+    (event,) = own.events("<S&")
+    assert all(event["recovery_point"] in text for text in (page, (tmp_path / "page.md").read_text()))

@@ -101,6 +101,20 @@ def test_deleted_streams_come_back_by_the_printed_commands(runbooks):
     )
 
 
+def test_a_loss_by_a_limit_is_undone_after_the_limit(make_server, tmp_path):
+    own = Repository(make_server(), "directory", tmp_path)
+    own.create("S", 10)
+    own.backup()
+    own.update("S", max_msgs=3)
+    own.backup()
+    runbooks = Runbooks(own.server, tmp_path)
+    advice, command = runbooks.run("history").report["next"]
+    assert advice.endswith("set max_msgs of APP > S back to -1.")
+    own.update("S", max_msgs=-1)
+    assert runbooks.paste(command.removesuffix(" --check")).code == 0
+    assert len(oracle.dump(own.server, "S")) == 10
+
+
 def test_the_selection(runbooks):
     other = runbooks.run("history", history_streams=["FINE"])
     assert (other.report["next"], other.report["warnings"], other.names("no open loss")) == ([], [], True)

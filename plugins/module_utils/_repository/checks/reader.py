@@ -28,7 +28,7 @@ from ..local.directory import TAILS
 from ..local.prune import pin_of
 from ..local.repository import DirectoryRepository
 from ..local.retention import in_window
-from ..local.set_file import Member, SetFile
+from ..local.set_file import Member
 from ..local.sets import LATEST, BackupSet, holds_sets, in_ns, listed_sets, newest, refuse_unreadable, sets_of
 from ..local.wrong_path import below
 from ..manifest import Manifest
@@ -314,15 +314,6 @@ def _opened(one: BackupSet) -> OpenedSet:
         return {name: each.manifest for name, each in backups.items() if each.manifest and not known_damage(each)}
 
     return OpenedSet(one, manifests, lambda name, _files: contextlib.nullcontext(os.path.join(one.path, name)), True)
-
-
-def lone_backup(path: str, manifest: Manifest) -> OpenedSet:
-    """A backup outside of any set, as a set of its own."""
-    members = {manifest.stream: Member("current", manifest.digest)}
-    one = BackupSet("", path, SetFile(manifest.account, manifest.finished_at, False, members))
-    return OpenedSet(
-        one, lambda _streams: {manifest.stream: manifest}, lambda *_any: contextlib.nullcontext(path), True
-    )
 
 
 def _members(sets: t.Iterable[BackupSet]) -> t.Iterator[str]:

@@ -11,6 +11,7 @@ inline files. Digests that repeat are close together there, so they are stored a
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import io
@@ -161,21 +162,31 @@ def _load_location(one: Json, shared: t.Sized) -> Packed:
     return Packed(one["source"], one["member"], Ranges(one["numbers"]), mask, stored)
 
 
-def parse_index(content: bytes, where: str, changes: t.Iterable[bytes] = ()) -> Index:
-    """The index in an object, after these `changes`. Raises StoreError."""
+def parse_index(content: bytes, where: str) -> Index:
+    """The index in an object. Raises StoreError."""
+    if content.startswith(GZIP):
+        return Replay().index([content], where)
+    with _parsing(where):
+        body = formats.read(content, _INDEX, formats.MOST_STORED)
+        return _with_manifests(
+            Index(body["set_file"], {name: _files(files) for name, files in body["streams"].items()})
+        )
+
+
+@contextlib.contextmanager
+def _parsing(where: str) -> t.Iterator[None]:
     try:
-        if content.startswith(GZIP):
-            index = _replay((content, *changes), where)
-        else:
-            body = formats.read(content, _INDEX, formats.MOST_STORED)
-            index = Index(body["set_file"], {name: _files(files) for name, files in body["streams"].items()})
-        for name, files in index.streams.items():
-            if not any(file.name == MANIFEST for file in files):
-                raise ValueError(f"stream {name} has no manifest")
+        yield
     except NewerBackupError:
         raise
     except (ValueError, InvalidBackupError) as exc:
         raise StoreError(f"{where}: the backup set index is damaged: {exc}.", error="backup_invalid") from None
+
+
+def _with_manifests(index: Index) -> Index:
+    for name, files in index.streams.items():
+        if not any(file.name == MANIFEST for file in files):
+            raise ValueError(f"stream {name} has no manifest")
     return index
 
 
@@ -183,34 +194,45 @@ def _files(listed: t.Iterable[Json]) -> Files:
     return tuple(FileDigest(**file) for file in listed)
 
 
-def _replay(contents: t.Sequence[bytes], where: str) -> Index:
-    members: dict[str, Member] = {}
-    streams: dict[str, Files] = {}
-    inline: dict[str, bytes] = {}
-    packed: dict[str, Packed] = {}
-    shared: tuple[str, ...] = ()
-    for content in contents:
+class Replay:
+    """Adds up an index in format 2 and its changes. Use it no more after an error."""
+
+    def __init__(self) -> None:
+        self._members: dict[str, Member] = {}
+        self._streams: dict[str, Files] = {}
+        self._inline: dict[str, bytes] = {}
+        self._packed: dict[str, Packed] = {}
+        self._shared: tuple[str, ...] = ()
+
+    def index(self, contents: t.Iterable[bytes], where: str) -> Index:
+        """The index after at least one more part. Raises StoreError."""
+        with _parsing(where):
+            *_earlier, about = (self._add(content, where) for content in contents)
+            members = _with_time(self._members, _CHECKED, about.checked)
+            text = content_of(dataclasses.replace(about, streams=members)).decode()
+            streams = {name: files for name, files in self._streams.items() if name in members and members[name].digest}
+            return _with_manifests(trimmed(Index(text, streams, self._inline, self._packed, self._shared)))
+
+    def _add(self, content: bytes, where: str) -> SetFile:
         lines = io.BytesIO(b"".join(decompressed([content], f"{where}: the backup set index", DOCUMENT)))
         first = formats.read(lines.readline(), _FIRST, formats.MOST_STORED)
         about = parse(first["set_file"].encode(), where)
         if first.get("shared") is not None:
-            shared = tuple(first["shared"])
-        elif (first.get("shared_crc") or 0) != _checksum(shared):
+            self._shared = tuple(first["shared"])
+        elif (first.get("shared_crc") or 0) != _checksum(self._shared):
             raise ValueError("its list of packs is missing")
-        members.update(about.streams)
+        self._members.update(about.streams)
         for name in first["removed"]:
-            members.pop(name, None)
+            self._members.pop(name, None)
         for line in lines:
             body = formats.read(line, _STREAM)
-            files = streams[body["of"]] = _files(body["files"])
+            files = self._streams[body["of"]] = _files(body["files"])
             for file in files:
                 if file.name in body["inline"]:
-                    inline[file.sha256] = lines.read(min(file.size, DOCUMENT))
+                    self._inline[file.sha256] = lines.read(min(file.size, DOCUMENT))
                 elif one := body["packed"].get(file.name):
-                    packed[file.sha256] = _load_location(one, shared)
-    text = content_of(dataclasses.replace(about, streams=_with_time(members, _CHECKED, about.checked))).decode()
-    streams = {name: files for name, files in streams.items() if name in members and members[name].digest}
-    return trimmed(Index(text, streams, inline, packed, shared))
+                    self._packed[file.sha256] = _load_location(one, self._shared)
+        return about
 
 
 def trimmed(index: Index) -> Index:

@@ -39,6 +39,9 @@ from ..local.sets import is_set_name, parse_moment, set_name
 from .coding import damaged, lacks
 from .parallel import read_each
 
+if t.TYPE_CHECKING:
+    from .index import Replay
+
 FORMAT = 2
 SEGMENT = 256
 ID = r"\d{8}T\d{6}Z-[0-9a-f]{8}"
@@ -233,6 +236,11 @@ class Journal:
     def _entries(self) -> dict[int, Entry]:
         return {}
 
+    @functools.cached_property
+    def replays(self) -> dict[int, tuple[list[int], Replay]]:
+        """For each thread, the entries that it has replayed last, and the result."""
+        return {}
+
     def entry(self, number: int) -> Entry:
         """The entry of a point."""
         if (found := self._entries.get(number)) is None:
@@ -245,6 +253,7 @@ class Journal:
     def forget(self) -> None:
         """Free the memory of the entries that were read."""
         self._entries.clear()
+        self.replays.clear()
 
     def _read(self, number: int) -> Entry:
         key = self.key(number)
@@ -272,7 +281,9 @@ class Journal:
 
     def with_indexes(self, numbers: range) -> dict[int, Entry]:
         """Those of these entries whose content is intact too."""
-        return read_each(lambda number: next((one for one in self.intact([number]) if one.has_index), None), numbers)
+        known = {number: one for number in numbers if (one := self._entries.get(number))}
+        known |= read_each(lambda number: next(self.intact([number]), None), set(numbers).difference(known))
+        return {number: known[number] for number in numbers if number in known and known[number].has_index}
 
     def lost_entries(self) -> list[int]:
         """Read all entries. Returns the numbers of those that are missing or damaged."""

@@ -27,7 +27,7 @@ from . import layout
 from .coding import damaged, decompressed, lacks
 from .commits import Commits, marker_prefix
 from .frames import HEADER, PackWriter, is_framed
-from .index import Index, parse_index, trimmed
+from .index import Index, Replay, parse_index, trimmed
 from .journal import Entry, Journal, members_checksum, set_key
 from .pack_reader import all_frames
 from .packs import NAME, Packed, Spool, numbered, positions
@@ -154,8 +154,16 @@ class Source:
         raise damaged(f"{self.store.place}: {point.journal.key(lost[0])}")
 
     def _replayed(self, journal: Journal, entries: t.Iterable[Entry]) -> Index:
-        first, *changes = (b"".join(self.opened([one.content], journal.key(one.number))) for one in entries)
-        return parse_index(first, f"{self.store.place}: {self.about.name}", changes)
+        """A timeline opens one point after another. Each continues the replay of the one before."""
+        wanted = list(entries)
+        numbers = [one.number for one in wanted]
+        done, replay = journal.replays.pop(threading.get_ident(), ([], Replay()))
+        if len(done) >= len(numbers) or done != numbers[: len(done)]:
+            done, replay = [], Replay()
+        contents = (b"".join(self.opened(one.content, journal.key(one.number))) for one in wanted[len(done) :])
+        index = replay.index(contents, f"{self.store.place}: {self.about.name}")
+        journal.replays[threading.get_ident()] = numbers, replay
+        return index
 
     def _rebuilt(self, point: layout.Point, lost: t.Sequence[int]) -> Index | None:
         """The index without the `lost` entries, if later ones have superseded all that those had changed."""

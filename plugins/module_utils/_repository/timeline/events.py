@@ -15,7 +15,7 @@ from ..._nats.model import Json
 from ..._nats.normal import stream_changes
 from ..._snapshot.states import CLOCKS_NS, discontinuity, gained_older, remaining
 from .points import Absence, Durable, Point, Sighting
-from .removals import CAUSES, Removal, never_backed_up, removal
+from .removals import CAUSES, never_backed_up, removal
 
 Kind = t.Literal[
     "created",
@@ -44,13 +44,15 @@ class Event:
     at: int = 0
     consumer: str = ""
     messages: int = 0
+    #: It happened no later than this, if that is before the later sighting.
+    by: int = 0
     changes: t.Sequence[Json] = ()
     loss: t.Literal["", "open", "undone", "accepted", "gone"] = ""
 
     @property
     def period(self) -> tuple[int, int]:
         """The earliest and the latest time for it."""
-        last = self.later.first_ns
+        last = self.by or self.later.first_ns
         return (self.at, self.at) if self.at else (min(self.earlier.until_ns if self.earlier else last, last), last)
 
 
@@ -122,8 +124,7 @@ class Timeline:
 
     def _add_point(self, b: Point, absent: t.Sequence[Absence]) -> None:
         if not self._points:
-            before = [one for one in absent if one.recovery_ns < b.state.created]
-            self._add_creation("created", before[-1] if before else None, b, "The stream was created.")
+            self._add_creation("created", absent[-1] if absent else None, b, "The stream was created.")
         elif absent and (not absent[0].replaced or _continues(self._points[-1], b)):
             self._add_absence(absent[0])
             self._add_return(self._points[-1], absent[-1], b)
@@ -132,7 +133,7 @@ class Timeline:
         self._points.append(b)
 
     def _add_creation(self, kind: Kind, earlier: Sighting | None, b: Point, text: str, lost: int = 0) -> None:
-        at = b.state.created if not earlier or earlier.until_ns < b.state.created else 0
+        at = b.state.created if kind == "created" or (earlier and earlier.until_ns < b.state.created) else 0
         self._add(Event(kind, earlier, b, text, at, messages=lost))
         self._points, self._consumers = [], {}
         self._add_consumers(earlier, b)
@@ -150,7 +151,7 @@ class Timeline:
         self._add(Event("recreated" if absence.replaced else "deleted", a, absence, text, messages=a.state.messages))
 
     def _add_return(self, a: Point, absence: Absence, b: Point) -> None:
-        if _has_old_messages(a, b):
+        if _has_old_messages(a, b) or b.was_merged_after(a):
             self._add_restore(absence, b)
         else:
             self._add_creation("recreated", absence, b, "The stream was created again.")
@@ -163,13 +164,19 @@ class Timeline:
         filled = a.config.get("mirror") and not before.messages
         gained = not filled and gained_older(now, before, a.first_ns - CLOCKS_NS)
         broken, renewed = not gained and discontinuity(now, before), now.created > max(before.created, a.first_ns)
-        if not (gained or broken or renewed):
+        if not (gained or broken or renewed or b.was_merged_after(a)):
             return False
-        if not _has_old_messages(a, b):
-            lost = before.messages if broken else 0
-            text = f"The stream was deleted with {count(before.messages, 'message')}, and created again."
-            # Its sequences go on, but it has no earlier message that would prove a restore.
-            self._add_creation("recreated", a, b, text if broken else "The stream was recreated or restored.", lost)
+        if not (_has_old_messages(a, b) or b.was_merged_after(a)):
+            had = count(before.messages, "message")
+            # If its sequences go on, only messages that its settings cannot have removed prove that it is a new stream.
+            if broken or removal(a, b, self._points).purged:
+                self._add_creation(
+                    "recreated", a, b, f"The stream was deleted with {had}, and created again.", before.messages
+                )
+            else:
+                self._add_creation(
+                    "recreated", a, b, f"The stream was restored, or deleted with {had} and created again."
+                )
         elif broken:
             lost = min(before.messages, max(before.last_seq - now.last_seq, 1))
             text = f"The stream was rolled back from sequence {before.last_seq} to at most {now.last_seq}."
@@ -188,17 +195,19 @@ class Timeline:
         self._points = []
 
     def _add_changes(self, a: Point, b: Point) -> None:
-        went = removal(a, b, self._points)
+        went, known_events = removal(a, b, self._points), len(self.events)
         self._add_reconfiguration(a, b, a, went.by_change)
         if went.purged:
             self._never_backed_up += never_backed_up(a, b)
-            self._add(Event("purged", a, b, _purge_text(a, b, went), messages=went.purged))
-        elif went.cause:
+            # A purge up to a sequence can skip many that never had a message.
+            lost = min(went.purged, a.state.messages or went.purged)
+            self._add(Event("purged", a, b, _purge_text(a, b, lost, exact=lost == went.messages), messages=lost))
+        self._add_consumers(a, b)
+        if went.cause and not any(one.messages for one in self.events[known_events:]):
             known = self.ambiguities.setdefault(went.cause, Ambiguity(went.cause, a.until_ns, 0, 0, a, b))
             known.last_ns, known.messages = b.first_ns, known.messages + went.messages
             if a.state.messages - b.state.messages >= known.drop:
                 known.earlier, known.later = a, b
-        self._add_consumers(a, b)
 
     def _add_reconfiguration(self, a: Point, b: Point, earlier: Sighting, lost: int = 0) -> None:
         changes = [
@@ -209,21 +218,21 @@ class Timeline:
             text = listing(
                 (f"{one['field']} from {_shown(one['before'])} to {_shown(one['after'])}" for one in changes), 4
             )
-            effect = f" That removed at least {count(lost, 'message')}." if lost else ""
+            effect = f" That removed at least {count(lost, 'message')}. Revert it before a merge." if lost else ""
             self._add(Event("reconfigured", earlier, b, f"Changed {text}.{effect}", messages=lost, changes=changes))
 
     def _add_consumers(self, earlier: Sighting | None, b: Point, *, restored: bool = False) -> None:
         """`restored`: the consumers can have new creation times."""
         if b.consumers is None:
             return
-        known, since = dict(self._consumers), earlier.first_ns if earlier else 0
+        known, since = dict(self._consumers), earlier.until_ns if earlier else 0
         for name, was in list(known.items()):
             now = b.consumers.get(name)
             renewed = now and not restored and now.created > max(was.created, since)
             missing = now is None and not (was.created and self._last_seen[name, was.created] > b.first_ns)
             if missing or (renewed and now and (now.deliveries < was.deliveries or not was.deliveries)):
                 del known[name]
-                self._add(_consumer_deletion(name, was, earlier, b))
+                self._add(dataclasses.replace(_consumer_deletion(name, was, earlier, b), by=now.created if now else 0))
         for name, now in b.consumers.items():
             if name not in known and (now.created or earlier):
                 preceding = earlier if now.created > since or not now.created else None
@@ -235,15 +244,15 @@ class Timeline:
         """After a restore. The messages of later purges that are still open are missing too."""
         excused = self._never_backed_up
         for event in reversed(self.events):
-            a, later = event.earlier, event.later
-            if event.loss != "open" or later is b or not isinstance(a, Point):
+            if event.loss != "open" or event.later is b or not isinstance(a := event.earlier, Point):
                 continue
             continues = b.state.last_seq >= a.state.last_seq
             reused = b.state.first_seq <= a.state.last_seq and b.state.first_ts > a.state.last_ts
-            if not a.state.messages or (continues and not reused and removal(a, b).purged <= excused):
+            is_back = continues and not reused and removal(a, b).purged <= excused
+            if is_back or b.has_merged(a) or not a.state.messages:
                 event.loss = "undone"
-            elif event.kind == "purged" and isinstance(later, Point):
-                excused += max(0, event.messages - never_backed_up(a, later))
+            elif event.kind == "purged":
+                excused += event.messages
 
     def settle(self, now_ns: int, accepted_ns: int) -> None:
         """Close the losses that no restore would undo now, and those up to the time when a person accepted them."""
@@ -277,12 +286,12 @@ def _continues(a: Point, b: Point) -> bool:
     return _has_old_messages(a, b) and b.state.last_seq >= a.state.last_seq
 
 
-def _purge_text(a: Point, b: Point, went: Removal) -> str:
-    number = f"{'At least ' if went.purged < went.messages else ''}{count(went.purged, 'message')}"
+def _purge_text(a: Point, b: Point, lost: int, *, exact: bool) -> str:
+    number = f"{'' if exact else 'At least '}{count(lost, 'message')}"
     whole = not b.state.messages or b.state.first_seq > a.state.last_seq
-    how = "purged" if whole and went.purged > 1 else "purged or deleted"
+    how = "purged" if whole and lost > 1 else "purged or deleted"
     counts = f"The stream had {a.state.messages:,}, then {b.state.messages:,}."
-    return f"{number} {'was' if went.purged == 1 else 'were'} {how}. {counts}"
+    return f"{number} {'was' if lost == 1 else 'were'} {how}. {counts}"
 
 
 def _consumer_deletion(name: str, was: Durable, earlier: Sighting | None, b: Point) -> Event:

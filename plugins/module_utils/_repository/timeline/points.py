@@ -13,7 +13,7 @@ from ..._nats.model import Json, StreamState
 from ..._nats.unfinished import application_config
 from ..._snapshot.states import State, of_backup, time_ns
 from ..checks.compare import feeds_copy
-from ..local.merge_log import backup_id
+from ..local.merge_log import Merges, backup_id, before_backup
 from ..local.sets import in_ns
 from ..manifest import ConsumerRecord, Manifest
 from ..window import host_ahead
@@ -74,9 +74,11 @@ class Point:
     sets: tuple[int, int] | None = None
     #: See `host_ahead`.
     fast: int = 0
+    #: The logged merges and restores that led to it. They show what its messages no longer can.
+    merges: Merges = ()
 
     @classmethod
-    def of(cls, manifest: Manifest) -> Point:
+    def of(cls, manifest: Manifest, logged: Merges) -> Point:
         """The last recovery point of a backup."""
         at, config = manifest.recovery_ns, application_config(manifest.config)
         return cls(
@@ -92,6 +94,7 @@ class Point:
             backup_id(manifest),
             manifest.chain["moments"] if manifest.chain else 0,
             fast=host_ahead(manifest),
+            merges=tuple(one for one in before_backup(logged, manifest) if one.backup),
         )
 
     def earlier(
@@ -104,7 +107,21 @@ class Point:
             self.config if config == self.config else config,
             None if self.consumers is None else consumers,
         )
-        return Point(at, at, at, at, own, state.num_subjects, config, consumers, self.largest, self.chain, number)
+        times = dict.fromkeys(("first_ns", "until_ns", "recovery_ns", "read_ns"), at)
+        fields: Json = {"state": own, "subjects": state.num_subjects, "config": config, "consumers": consumers, **times}
+        return dataclasses.replace(self, number=number, sets=None, **fields)
+
+    def was_merged_after(self, earlier: Point) -> bool:
+        """Whether the merge log has a merge or restore between the two."""
+        return any(earlier.read_ns < one.at <= self.read_ns for one in self.merges)
+
+    def has_merged(self, earlier: Point) -> bool:
+        """Whether it says that all messages of an earlier point have returned since."""
+        until = max(earlier.state.last_ts, 1)
+        return any(
+            one.backup == earlier.chain and one.at > earlier.until_ns and one.complete_until >= until
+            for one in self.merges
+        )
 
 
 class Absence(t.NamedTuple):

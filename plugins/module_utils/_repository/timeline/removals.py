@@ -28,6 +28,8 @@ CAUSES = {
 }
 # A message is rarely so many times as large as the average one.
 _OUTLIER = 16
+# Bytes that a stored message takes at least, and at most beside its headers and payload.
+_LEAST, _SUBJECT = 16, 256
 
 
 class Removal(t.NamedTuple):
@@ -112,8 +114,13 @@ class _Interval:
             now = later.get(name)
             if now and (now.created, now.filters) == (was.created, was.filters) and now.deliveries >= was.deliveries:
                 left = 0 if now.reached >= self._before.last_seq else now.pending
+                waiting = was.pending - left
+                if not (now.filters or self._is_mirror):
+                    # It has passed the new messages too. Earlier sequences can have been empty.
+                    empty = max(0, self._before.last_seq - was.reached - was.pending)
+                    waiting = max(waiting, now.reached - was.reached - empty)
                 # The stream's own count has to agree, because servers can miscount pending messages.
-                waiting = min(was.pending - left, self.removed - was.unacknowledged)
+                waiting = min(waiting, self.removed - was.unacknowledged)
                 most = max(most, waiting - (now.deliveries - was.deliveries))
         return most
 
@@ -145,9 +152,13 @@ class _Interval:
         by_count = max(0, before.messages + self._new - rules.max_msgs) if shrinks and rules.max_msgs else 0
         by_size = shrinks and 0 < rules.max_bytes < before.bytes + self._new * _OUTLIER * average
         if rules.max_bytes and now.messages and not by_size:
-            # The last message that had to go can have been a large one.
-            never_full = now.first_seq <= before.last_seq + 1 and before.bytes + now.bytes <= rules.max_bytes
-            by_size = not never_full and room < min(self._b.largest, max(_OUTLIER * average, rules.max_bytes // 2))
+            # The last message that had to go was larger than the room that is left.
+            allowed = max(0, int(self._b.config.get("max_msg_size") or 0))
+            largest = min(self._b.largest, allowed or self._b.largest) + _SUBJECT
+            if now.first_seq <= before.last_seq + 1:
+                never_full = before.bytes + now.bytes <= rules.max_bytes
+                largest = 0 if never_full else min(largest, before.bytes - _LEAST * (before.messages - 1))
+            by_size = room < largest
         could_fill = self._new or rules.max_bytes != Rules.of(self._a.config).max_bytes
         return self._front if could_fill and by_size else min(self._front, by_count), False
 

@@ -11,8 +11,10 @@ wherever two of them differ by an event: among the sets first, and then among th
 from __future__ import annotations
 
 import bisect
+import contextlib
 import dataclasses
 import functools
+import itertools
 import os
 import time
 import typing as t
@@ -26,12 +28,13 @@ from ..._snapshot.increments.reader import Moment, indexed_moments
 from ..._snapshot.reader import open_snapshot
 from ..._store.place import StoreError
 from ..checks.files import find_data, read_backup_json
-from ..checks.reader import OpenedSet, Opener
+from ..checks.reader import OpenedSet, Opener, RepositoryReader
 from ..errors import BackupError
 from ..local.chain import summed
 from ..local.directory import BASE_JSON
-from ..local.set_file import WENT_BACK, SetFile
-from ..local.sets import in_ns
+from ..local.merge_log import Merges, of_backup
+from ..local.set_file import WENT_BACK, Member, SetFile
+from ..local.sets import BackupSet, in_ns
 from ..manifest import ConsumerRecord, Manifest, tails_of
 from ..repository import Stop
 from ..selection import Selector
@@ -46,6 +49,31 @@ _LEAST = (10, 30, 100)
 # A set with so many other streams takes as long to open as one selected stream takes to compare.
 _UNSELECTED = 10
 _THREADS = 4
+
+
+class AccountHistory(t.NamedTuple):
+    """The sets of an account, and the merge log of each stream."""
+
+    openers: t.Sequence[Opener]
+    merges: t.Callable[[str], Merges]
+
+    @classmethod
+    def of(cls, reader: RepositoryReader) -> AccountHistory:
+        return cls(reader.openers(), reader.repository.merge_logs.merges)
+
+    @classmethod
+    def of_backup(cls, path: str, manifest: Manifest) -> AccountHistory:
+        """A backup outside of any set, as a set of its own."""
+        about = SetFile(
+            manifest.account, manifest.finished_at, False, {manifest.stream: Member("current", manifest.digest)}
+        )
+        opened = OpenedSet(
+            BackupSet("", path, about),
+            lambda streams: dict.fromkeys(streams, manifest),
+            lambda _stream, _files: contextlib.nullcontext(path),
+            is_local=True,
+        )
+        return cls([lambda: opened], lambda _stream: of_backup(path).read_if_possible())
 
 
 class _Effort(t.NamedTuple):
@@ -96,6 +124,27 @@ class _Set(t.NamedTuple):
     points: t.Mapping[str, Point]
     confirmed: t.Mapping[str, int]
 
+    @property
+    def until_ns(self) -> int:
+        """The last time for which a restore selects it for certain."""
+        return max(self.finished_ns, in_ns(self.about.checked) if self.about.checked else 0)
+
+    def is_gone(self, name: str) -> bool:
+        """Whether it shows that a stream is missing. An incomplete set can be one host's part of the account."""
+        member, gone = self.about.streams.get(name), self.about.vanished.get(name)
+        return bool(member.fate if member else self.about.complete or (gone and not gone.exists))
+
+    def state_of(self, name: str) -> t.Hashable:
+        """Equal for sets that say the same of a stream."""
+        member = self.about.streams.get(name)
+        return (member.digest, member.fate, name in self.points) if member else self.is_gone(name)
+
+    def missed_at(self, name: str, seen_ns: int) -> int:
+        """When a stream was first missed after `seen_ns`. Retention can have removed the set of that run."""
+        gone = self.about.vanished.get(name)
+        noticed = in_ns(gone.since) + self.about.timing.clock_offset if gone else 0
+        return noticed if seen_ns < noticed < self.finished_ns else self.finished_ns
+
 
 class Search:
     """The timelines of the streams of one account that `streams` and `exclude` select.
@@ -103,10 +152,9 @@ class Search:
     Raises BackupError and StoreError.
     """
 
-    def __init__(
-        self, openers: t.Sequence[Opener], streams: t.Sequence[str], exclude: t.Sequence[str], stop: Stop
-    ) -> None:
-        self._openers, self._patterns, self._stop = openers, (streams, exclude), stop
+    def __init__(self, source: AccountHistory, streams: t.Sequence[str], exclude: t.Sequence[str], stop: Stop) -> None:
+        self._openers = openers = source.openers
+        self._merges, self._patterns, self._stop = functools.cache(source.merges), (streams, exclude), stop
         self._reopen = functools.lru_cache(2)(lambda position: openers[position]())
         self._sets: dict[int, _Set | None] = {}
         self._by_digest: dict[str, Point] = {}
@@ -122,8 +170,12 @@ class Search:
         self._timelines = {name: self._with_increments(name) for name in self._streams()}
 
     def _load(self, positions: t.Sequence[int]) -> None:
+        """Each thread gets neighbors: the next point of a journal costs only its changes."""
+        size = len(positions) // _THREADS + 1
+        runs = [positions[start : start + size] for start in range(0, len(positions), size)]
         with ThreadPoolExecutor(_THREADS) as pool:
-            self._sets.update(zip(positions, pool.map(self._open, positions)))
+            for opened in pool.map(lambda run: {one: self._open(one) for one in run}, runs):
+                self._sets.update(opened)
 
     def _open(self, position: int) -> _Set | None:
         self._require_running()
@@ -134,7 +186,7 @@ class Search:
         members = {name: one for name, one in about.streams.items() if name in selector}
         unread = [name for name, one in members.items() if one.digest and one.digest not in self._by_digest]
         for name, manifest in opened.manifests(unread).items():
-            point = Point.of(manifest)
+            point = Point.of(manifest, self._merges(name))
             if point.config == self._configs.setdefault(name, point.config):
                 point = dataclasses.replace(point, config=self._configs[name])
             self._by_digest[members[name].digest] = point
@@ -165,24 +217,21 @@ class Search:
     def _sightings(self, name: str) -> list[Sighting]:
         """The stream in each opened set. Sets that share a backup make one point."""
         found: list[Sighting] = []
-        last: Point | None = None
         seen = 0
-        for position, one in sorted(self._sets.items()):
-            if one is None:
-                continue
-            if point := one.points.get(name):
-                at, previous = one.confirmed[name], found[-1] if found else None
-                if point is not last:
-                    found.append(dataclasses.replace(point, until_ns=at, recovery_ns=at, sets=(position, position)))
-                elif isinstance(previous, Point) and previous.sets:
-                    at, sets = max(at, previous.until_ns), (previous.sets[0], position)
-                    found[-1] = dataclasses.replace(previous, until_ns=at, recovery_ns=at, sets=sets)
-                elif previous and at > previous.until_ns:  # it is back, exactly as it was
-                    times: Json = dict.fromkeys(("first_ns", "until_ns", "recovery_ns"), at)
-                    found.append(dataclasses.replace(point, sets=(position, position), **times))
-                last, seen = point, max(seen, at)
-            if absence := _absence(one, name, position, seen):
-                found.append(absence)
+        sets = ((position, one) for position, one in sorted(self._sets.items()) if one)
+        for _state, group in itertools.groupby(sets, lambda each: each[1].state_of(name)):
+            (first, one), *others = group
+            last, newest = others[-1] if others else (first, one)
+            point, until = one.points.get(name), newest.confirmed.get(name, 0)
+            # A backup that is only carried over is known already.
+            if point and (until > seen or not one.is_gone(name)):
+                begin = point.first_ns if point.first_ns > seen else max(one.confirmed[name], seen)
+                until = seen = max(until, begin)
+                times: Json = {"first_ns": begin, "until_ns": until, "recovery_ns": until}
+                found.append(dataclasses.replace(point, sets=(first, last), **times))
+            if one.is_gone(name):
+                replaced = name in one.about.streams and one.about.streams[name].fate == WENT_BACK
+                found.append(Absence(one.missed_at(name, seen), newest.until_ns, (first, last), replaced))
         return found
 
     def _with_increments(self, name: str) -> Timeline:
@@ -216,9 +265,8 @@ class Search:
         """The entries of `timeline` and of `ambiguous_removals`."""
         sets = [one for _position, one in sorted(self._sets.items()) if one]
         offset = sets[-1].about.timing.clock_offset if sets else 0
-        times = sorted(
-            {one.recovery_ns for sightings, _timeline in self._known.values() for one in sightings if one.recovery_ns}
-        )
+        of_streams = (one.recovery_ns for sightings, _timeline in self._known.values() for one in sightings)
+        times = sorted({*of_streams, *(at for one in sets for at in (one.finished_ns, one.until_ns))})
         events, ambiguous = [], []
         for name, timeline in self._timelines.items():
             accepted = (gone.given_up for one in sets if (gone := one.about.vanished.get(name)) and gone.given_up)
@@ -229,25 +277,13 @@ class Search:
         return [entry for _period, entry in sorted(events, key=lambda one: one[0])], ambiguous
 
 
-def _absence(one: _Set, name: str, position: int, seen_ns: int) -> Absence | None:
-    """Whether a set shows that the stream is gone, which was last seen at `seen_ns`."""
-    member, gone = one.about.streams.get(name), one.about.vanished.get(name)
-    # An incomplete set can be one host's part of the account.
-    if not (member.fate if member else one.about.complete or (gone and not gone.exists)):
-        return None
-    # Retention can have removed the set of the run that first missed it.
-    noticed = in_ns(gone.since) + one.about.timing.clock_offset if gone else 0
-    first = noticed if seen_ns < noticed < one.finished_ns else one.finished_ns
-    until = max(one.finished_ns, in_ns(one.about.checked) if one.about.checked else 0)
-    return Absence(first, until, (position, position), replaced=bool(member and member.fate == WENT_BACK))
-
-
 def _entry(event: Event, timeline: Timeline, times: t.Sequence[int]) -> Json:
-    """`times`: the recovery points of the account. They stand in before the stream's first one."""
+    """`times`: the recovery points of the account. They stand in while the stream has none."""
     first, last = event.period
-    recovery = event.earlier.recovery_ns if event.earlier else 0
-    if not isinstance(event.earlier, Point) and (earlier := bisect.bisect_left(times, first)):
-        recovery = max(recovery, times[earlier - 1])
+    if isinstance(event.earlier, Point):
+        recovery = event.earlier.recovery_ns
+    else:
+        recovery = times[earlier - 1] if (earlier := bisect.bisect_right(times, first)) else 0
     stream = timeline.newest or event.earlier
     mergeable = not isinstance(stream, Point) or stream.state.traits.mergeable
     return {

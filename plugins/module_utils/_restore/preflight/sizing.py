@@ -15,6 +15,7 @@ import dataclasses
 import json
 import typing as t
 
+from ..._base.times import ZERO
 from ..._nats.account_limits import Need, replicas_of, reserved_by
 from ..._nats.model import ConsumerInfo, Json, StreamState
 from ..._nats.release_lines import Line
@@ -35,7 +36,7 @@ _MORE_IN_FILES = 18
 def written(form: str, config: Json, state: StreamState, consumers: Consumers, *, from_memory: bool = False) -> Need:
     """The most that a snapshot needs which this collection writes. It has no index and no deleted messages."""
     size = state.bytes + (_MORE_IN_FILES * state.messages if from_memory and config.get("storage") != "memory" else 0)
-    files = [config, *({"Name": one.name, **one.config} for one in consumers)]
+    files = [config, *({"Created": ZERO, "Name": one.name, **one.config} for one in consumers)]
     beside = sum(len(json.dumps(one, separators=(",", ":"))) + _BESIDE_CONFIG for one in files)
     unfinished = sum(one.num_ack_pending + one.num_redelivered for one in consumers)
     if form != "V1":

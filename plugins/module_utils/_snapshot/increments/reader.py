@@ -28,7 +28,8 @@ from ..ranges import Ranges
 from ..v2.reader import MAGIC, Entry, EntryParser, write_entry
 from ..v2.scanner import EntryScanner
 
-_READ = 256 * 1024
+# Most moments are smaller, and all frames in what is read get parsed.
+_READ = 4096
 NAME = b"moment"
 # The length of that name, a time, the sequence 0, two sizes, and the name.
 _BEGINNING = re.compile(rb"\x06[\x80-\xff]{8}[\x00-\x7f]\x00(?:[\x80-\xff]{0,4}[\x00-\x7f]){2}" + NAME)

@@ -12,7 +12,7 @@ from typing import Any
 
 from ..codec.s2 import decode_frame
 from ..reader import Consumer, Snapshot
-from ..v1.encode import TAR_BLOCK, encode_consumer_positions, meta_members, tar_member
+from ..v1.encode import TAR_BLOCK, consumer_identity, encode_consumer_positions, meta_members, tar_member
 from ..v1.reader import TarWalker, decode_json
 from ..v2.reader import MAGIC, STATE_NAME, EntryParser, write_entry
 from ..v2.writer import consumer_entry
@@ -71,7 +71,9 @@ def _v1(blocks: Blocks, snapshot: Snapshot, consumers: Sequence[Consumer], time_
         return b"".join(tar_member(at, len(text), time_ns) + text + bytes(-len(text) % TAR_BLOCK) for at, text in files)
 
     archived = {one.name for one in snapshot.consumers}
-    added = b"".join(members(one, {"Name": one.name}) for one in consumers if one.name not in archived)
+    added = b"".join(
+        members(one, consumer_identity(one.name, time_ns)) for one in consumers if one.name not in archived
+    )
     walker = TarWalker(lambda name, size: size if owner(name) and name.endswith("/meta.inf") else 0)
     end = 0
     for frame in blocks:

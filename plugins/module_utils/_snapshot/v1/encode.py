@@ -10,6 +10,7 @@ import json
 import tarfile
 from typing import Any
 
+from ..._base.times import format_time
 from ..codec.highway import highway64, key_of_text
 from ..codec.varint import write_uvarint, write_varint
 from .reader import OWNER
@@ -32,6 +33,11 @@ def meta_members(place: str, key: str, content: dict[str, Any]) -> list[tuple[st
     data = json.dumps(content, separators=(",", ":")).encode()
     checksum = highway64(data, key_of_text(key)).to_bytes(8, "little").hex().encode()
     return [(f"{place}meta.inf", data), (f"{place}meta.sum", checksum)]
+
+
+def consumer_identity(name: str, time_ns: int) -> dict[str, str]:
+    """Return what meta.inf has beside a consumer's configuration. Without a time, each server start would set one."""
+    return {"Created": format_time(time_ns, 0), "Name": name}
 
 
 def encode_consumer_positions(state: dict[str, Any], time_ns: int) -> bytes:

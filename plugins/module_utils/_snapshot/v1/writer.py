@@ -23,7 +23,7 @@ from ..reader import Consumer
 from ..rewrite.stream_meta import StreamMeta
 from .blocks import Block
 from .checksums import damaged, signed
-from .encode import TAR_BLOCK, encode_consumer_positions, meta_members, tar_member
+from .encode import TAR_BLOCK, consumer_identity, encode_consumer_positions, meta_members, tar_member
 from .reader import ERASED, HAS_HEADER, RECORD_HEAD
 
 # In plain Python, checksums take so many times as long as reading the same bytes.
@@ -99,7 +99,8 @@ class V1Writer:
             self._flush()
         for one in consumers:
             place = f"obs/{one.name}/"
-            members = meta_members(place, f"{self._stream}/{one.name}", {"Name": one.name, **one.config})
+            content = {**consumer_identity(one.name, self._time_ns), **one.config}
+            members = meta_members(place, f"{self._stream}/{one.name}", content)
             self._members([*members, (f"{place}o.dat", encode_consumer_positions(one.state, self._time_ns))])
         self.frames.write(bytes(2 * TAR_BLOCK))
         self.frames.flush()

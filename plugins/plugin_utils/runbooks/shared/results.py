@@ -376,6 +376,7 @@ class Event(t.TypedDict, total=False):
     messages: int
     loss: str | None
     on_conflict: str | None
+    changes: list[dict[str, t.Any]]
     largest_drop: dict[str, t.Any] | None
     msg: str
 
