@@ -39,7 +39,7 @@ def read_ahead(items: t.Iterable[T]) -> t.Iterator[t.Iterator[T]]:
             coming = pool.submit(list, itertools.islice(source, 1))
             while ready := coming.result():
                 coming = pool.submit(list, itertools.islice(source, 1))
-                yield from t.cast("list[T]", ready)
+                yield from ready
 
         yield each()
 

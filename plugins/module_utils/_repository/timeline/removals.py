@@ -9,7 +9,6 @@ Each setting that removes messages explains at most so many. What exceeds their 
 
 from __future__ import annotations
 
-import bisect
 import dataclasses
 import typing as t
 
@@ -68,6 +67,15 @@ def never_backed_up(a: Point, b: Point) -> int:
 
 def _gaps(state: State) -> int:
     return state.last_seq - state.first_seq + 1 - state.messages if state.messages else 0
+
+
+def _first_after(points: t.Sequence[Point], time_ns: int) -> t.Sequence[Point]:
+    """The first point that lasted beyond that time, if any. `bisect` takes no key before Python 3.10."""
+    low, high = 0, len(points)
+    while low < high:
+        middle = (low + high) // 2
+        low, high = (low, middle) if points[middle].until_ns > time_ns else (middle + 1, high)
+    return points[low : low + 1]
 
 
 def _strictest(old: Rules, new: Rules) -> Rules:
@@ -167,9 +175,8 @@ class _Interval:
             return 0, True
         a, before, now = self._a, self._before, self._now
         cutoff = self._b.read_ns + CLOCKS_NS - rules.max_age
-        start = bisect.bisect_right(self._earlier, cutoff, key=lambda one: one.until_ns)
         young = [self._first + self._front]
-        for one in (*self._earlier[start : start + 1], a, self._b):
+        for one in (*_first_after(self._earlier, cutoff), a, self._b):
             state = one.state
             young += [state.first_seq] if state.messages and state.first_ts > cutoff else []
             young += [state.last_seq] if state.last_ts > cutoff and state.last_seq >= self._first else []

@@ -373,7 +373,7 @@ class _Chain:
 
     def _insert(self, point: Point) -> None:
         # A consolidated chain begins at the time of the last point of the one before.
-        bisect.insort_right(self._sightings, point, key=lambda one: one.first_ns)
+        self._sightings.insert(bisect.bisect_right([one.first_ns for one in self._sightings], point.first_ns), point)
         self._numbers.add(point.number)
 
     def _add_idle_times(self) -> None:

@@ -31,7 +31,7 @@ class Summary:
     def __init__(self, limit: int, *, show: bool, revisions: bool = False) -> None:
         self._limit, self._show, self._revisions = limit, show, revisions
         self._subjects = collections.Counter[bytes]()
-        self._listed = collections.deque[tuple[Json, Message | None]](maxlen=limit)
+        self._listed: collections.deque[tuple[Json, Message | None]] = collections.deque(maxlen=limit)
         self.count = 0
 
     def add(self, batch: Batch) -> Batch:
