@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.time
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.timeline.events import Timeline
 
 from integration import rounds
+from integration.archive.kit import Following, sets, wait_archived
 from integration.expect import backed_up, data_of, fails, flip, untouched, works
 from integration.reading.kit import BUCKET, KINDS
 from servers import oracle, wait_for
@@ -97,6 +98,27 @@ def test_a_continuous_backup_shows_them_too(make_repository, kind, version):
     if kind == "encrypted":
         assert own.events("S", identity_file=own.metadata_key) == events
     diary.check(events)
+
+
+def test_a_creation_keeps_its_recovery_point_when_the_sets_before_it_are_gone(make_repository):
+    own = make_repository()
+    own.create("OLD", 1)
+    # A module in this process would hold the sets that it reads.
+    process = Following(own.server, root := Path(own.where["path"]))
+    try:
+        wait_archived(root, "OLD", 1)
+        own.create("S")
+        for sequence in range(1, 5):
+            own.publish("S", 1)
+            wait_archived(root, "S", sequence)
+    finally:
+        process.end()
+    assert all((root / one / "S").exists() for one in sets(root))
+    for selection in ({}, {"streams": ["S"]}):
+        (event,) = (one for one in own.info(**selection)["timeline"] if one["stream"] == "S")
+        rounds.delete_all(own.server)
+        own.restore(before=event["recovery_point"])
+        assert oracle.stream_names(own.server) == ["OLD"]
 
 
 @pytest.mark.parametrize("kind", ["directory", "s3"])

@@ -38,7 +38,7 @@ from ..local.sets import BackupSet, in_ns
 from ..manifest import ConsumerRecord, Manifest, tails_of
 from ..repository import Stop
 from ..selection import Selector
-from ..window import confirmed_until
+from ..window import Span, confirmed_until, continuous_history
 from .events import Event, Timeline
 from .points import Absence, Point, Sighting, durables
 
@@ -267,21 +267,26 @@ class Search:
         offset = sets[-1].about.timing.clock_offset if sets else 0
         of_streams = (one.recovery_ns for sightings, _timeline in self._known.values() for one in sightings)
         times = sorted({*of_streams, *(at for one in sets for at in (one.finished_ns, one.until_ns))})
+        continuous = continuous_history(BackupSet("", "", one.about) for one in sets)
         events, ambiguous = [], []
         for name, timeline in self._timelines.items():
             accepted = (gone.given_up for one in sets if (gone := one.about.vanished.get(name)) and gone.given_up)
             timeline.settle(time.time_ns() + offset, max((in_ns(one) + offset for one in accepted), default=0))
             named = {"account": account, "stream": name}
-            events += [(one.period[::-1], {**named, **_entry(one, timeline, times)}) for one in timeline.events]
+            events += [
+                (one.period[::-1], {**named, **_entry(one, timeline, times, continuous)}) for one in timeline.events
+            ]
             ambiguous += [{**named, **one.dump()} for one in timeline.ambiguities.values()]
         return [entry for _period, entry in sorted(events, key=lambda one: one[0])], ambiguous
 
 
-def _entry(event: Event, timeline: Timeline, times: t.Sequence[int]) -> Json:
-    """`times`: the recovery points of the account. They stand in while the stream has none."""
+def _entry(event: Event, timeline: Timeline, times: t.Sequence[int], continuous: t.Sequence[Span]) -> Json:
+    """`times`, `continuous`: the recovery points of the account. They stand in while the stream has none."""
     first, last = event.period
     if isinstance(event.earlier, Point):
         recovery = event.earlier.recovery_ns
+    elif any(one.first < first <= one.last for one in continuous):
+        recovery = first - 1
     else:
         recovery = times[earlier - 1] if (earlier := bisect.bisect_right(times, first)) else 0
     stream = timeline.newest or event.earlier
