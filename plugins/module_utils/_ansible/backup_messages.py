@@ -192,8 +192,12 @@ class _Export:
             _require_kind(backup.stream, *(("key", "KV_") if self._key else ("object", "OBJ_")))
 
     def _write_lines(self, batches: t.Iterable[Batch]) -> None:
-        with read_ahead(map(self._summary.add, batches)) as counted:
-            self._write(encode_lines(counted) if self.dest else (b"" for _one in counted))
+        # Reading, encoding and writing take about equally long, so each has a thread.
+        with (
+            read_ahead(map(self._summary.add, batches)) as counted,
+            read_ahead(encode_lines(counted) if self.dest else (b"" for _one in counted)) as chunks,
+        ):
+            self._write(chunks)
 
     def _write(self, chunks: t.Iterable[Chunk]) -> None:
         if not self.dest:

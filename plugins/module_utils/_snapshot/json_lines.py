@@ -21,11 +21,13 @@ _LINE_ENDS = {"\x85": r"\u0085", "\u2028": r"\u2028", "\u2029": r"\u2029"}
 def encode_lines(batches: t.Iterable[Batch]) -> t.Iterator[bytes | memoryview]:
     """The lines of each batch, which must not be empty. Like the server, they omit an empty `hdrs` or `data`.
 
-    Each chunk is valid only until the next one: clearing new memory would take longer than filling it.
+    Two buffers take turns, because clearing new memory would take longer than filling it. So a chunk is valid while
+    the next one is encoded, but no longer.
     """
-    out = b""
+    out = other = b""
     for batch in batches:
         engine, size = batch.engine, -1
+        out, other = other, out
         if engine.kernels:
             room = LINE * len(batch) + GROWTH * batch.totals().plain
             out = out if room <= len(out) else engine.buffer(room)

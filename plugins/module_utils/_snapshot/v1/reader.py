@@ -279,7 +279,7 @@ class TarWalker:
         self._index = index
         self._content = 0
         self._phase = _HEADER
-        self._got = bytearray()
+        self._got: list[bytes] = []
         self._need = _BLOCK
         self._skip = 0
         self._pax: dict[str, str] = {}
@@ -306,11 +306,12 @@ class TarWalker:
                     raise FormatError("trailing_data", "unexpected data after the end of the tar archive", self._place)
                 self.offset += end - pos
                 break
-            taken = min(self._need - len(self._got), end - pos)
-            self._got += memoryview(data)[pos : pos + taken]
+            taken = min(self._need, end - pos)
+            self._got.append(data[pos : pos + taken])
+            self._need -= taken
             pos += taken
             self.offset += taken
-            if len(self._got) == self._need:
+            if not self._need:
                 self._step(members)
                 pos = self._pass_over(data, pos)
         return members
@@ -346,7 +347,7 @@ class TarWalker:
         return f"decoded byte {self.offset}"
 
     def _step(self, members: list[Member]) -> None:
-        got, self._got = bytes(self._got), bytearray()
+        got, self._got = b"".join(self._got), []
         if self._phase == _HEADER:
             self._header(got, members)
         elif self._phase == _PAX:
