@@ -37,6 +37,7 @@ from .. import formats
 from ..local.set_file import SetFile, Timing
 from ..local.sets import is_set_name, parse_moment, set_name
 from .coding import damaged, lacks
+from .packs import JOURNAL_ID
 from .parallel import read_each
 
 if t.TYPE_CHECKING:
@@ -44,8 +45,7 @@ if t.TYPE_CHECKING:
 
 FORMAT = 2
 SEGMENT = 256
-ID = r"\d{8}T\d{6}Z-[0-9a-f]{8}"
-MARKER = re.compile(rf"({ID})\.journal")
+MARKER = re.compile(rf"({JOURNAL_ID})\.journal")
 # Readers recognize a fence by its size. Its content is random, so that a run recognizes its own.
 _FENCE_SIZE = 6
 #: Every head is smaller, and every object of a set is larger.
@@ -57,7 +57,7 @@ _NAME = s.matching(r"\d{8}T\d{6}Z", "a backup set name")
 _HEAD = s.record(
     {
         "place": s.one_of(FORMAT),
-        "journal": s.matching(ID, "a journal"),
+        "journal": s.matching(JOURNAL_ID, "a journal"),
         "keys": s.matching("[0-9a-f]{8}", "a checksum"),
         "known": s.count,
     },

@@ -39,7 +39,7 @@ from ..manifest import FileDigest
 from . import packs
 from .coding import suffix
 from .index import RANGES
-from .journal import FORMAT, HEAD_BYTES, ID, MARKER, Entry, Journal, set_key
+from .journal import FORMAT, HEAD_BYTES, MARKER, Entry, Journal, set_key
 from .parallel import read_each
 
 FRAMED = 3
@@ -79,7 +79,7 @@ _OWN = re.compile(
     r"|notes/(writable|[\w-]+\.json)"
     r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json|records(/[0-9a-f]{32}){2}"
     rf"|sets/{MARKER.pattern}|merges/{merge_log.NAME.pattern}|commits/{COMMIT.pattern}"
-    rf"|journal/{ID}/sets/[0-9a-f]{{8}}/\d+/\d+|{packs.FOLDER}/{packs.NAME.pattern}"
+    rf"|journal/{packs.JOURNAL_ID}/sets/[0-9a-f]{{8}}/\d+/\d+|{packs.FOLDER}/{packs.NAME.pattern}"
 )
 
 

@@ -24,9 +24,9 @@ from ..._snapshot.ranges import Ranges
 from ..._store.store import MIB, Store, Stored
 from ..local.directory import os_errors
 from .coding import sealed, suffix
-from .journal import ID
 
-FOLDER = rf"journal/{ID}/data/[0-9a-f]{{8}}"
+JOURNAL_ID = r"\d{8}T\d{6}Z-[0-9a-f]{8}"
+FOLDER = rf"journal/{JOURNAL_ID}/data/[0-9a-f]{{8}}"
 NAME = re.compile(r"(\d+)-(\d+)-[0-9a-f]{8}((?:\.[0-9a-f]{8}\.age)?)")
 _IN_MEMORY = 2 * MIB
 # A rekey writes several packs at once.
