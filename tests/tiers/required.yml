@@ -36,7 +36,7 @@ quick:
   - integration/backup/test_partial_recovery.py::test_a_partial_restore_releases_no_set[create-diskless_host-backup-part-retention]
   # The timeline and exports.
   - integration/reading/test_timeline.py::test_scheduled_backups_show_each_event_with_the_last_point_before_it[directory-incremental]
-  - integration/reading/test_jetstream_backup_messages.py::test_a_line_is_the_response_of_the_server[2.15.3]
+  - integration/reading/test_jetstream_backup_messages.py::test_payloads_are_returned_on_request_and_within_limits
   - integration/reading/test_jetstream_backup_messages.py::test_bad_input_is_named
   # Both kinds of repository.
   - integration/backup/test_repository_contract.py::test_a_backup_is_unchanged_incremental_or_full[directory]
@@ -62,10 +62,6 @@ quick:
   # Logins and pasted durations.
   - integration/connection/test_auth_callout.py::test_credentials_with_a_token_or_a_password
   - integration/state/test_pasted_json.py::test_single_numbers
-  # From a purge to its undo, and the filters against the nats CLI.
-  - integration/runbooks/test_role_history.py::test_the_readme_leads_from_a_purge_to_its_undo
-  - integration/reading/test_jetstream_backup_messages.py::test_each_filter_agrees_with_nats_backup_edit
-  - integration/reading/test_timeline.py::test_a_purge_stands_out_from_them[2.15.3]
   # Kill and rollback.
   - integration/restore/test_safety_backup.py::test_module_killed[V2-fenced]
   - integration/restore/test_safety_backup.py::test_module_killed[V2-sending]
@@ -128,6 +124,11 @@ ci:
   - integration/runbooks/test_alerts.py::test_a_rejected_argument_without_a_place_for_the_report
   - integration/runbooks/test_only_confirmed.py::test_only_the_planned_stream_is_overwritten[replace]
   - integration/cluster/test_jetstream_peer_remove.py::test_only_the_named_losses_are_accepted
+  # From a purge to its undo, and exports against the nats CLI.
+  - integration/runbooks/test_role_history.py::test_the_readme_leads_from_a_purge_to_its_undo
+  - integration/reading/test_jetstream_backup_messages.py::test_each_filter_agrees_with_nats_backup_edit
+  - integration/reading/test_timeline.py::test_a_purge_stands_out_from_them[2.15.3]
+  - integration/reading/test_jetstream_backup_messages.py::test_a_line_is_the_response_of_the_server[2.15.3]
   # Clusters and sites.
   - integration/findings/test_stalled_sourcing.py
   - integration/cluster/test_stale_survivor.py

@@ -27,7 +27,7 @@ from .._repository.checks.records import checked_json, drilled_json, last_drill
 from .._repository.checks.summary import account_in, describe_set
 from .._repository.errors import PathError
 from .._repository.expiry import Expiry
-from .._repository.local.damage import with_empty_warning
+from .._repository.local.damage import skipped_warnings, with_empty_warning
 from .._repository.local.directory import looks_like_backup, normal_path
 from .._repository.local.safety import is_safety_backup
 from .._repository.local.set_file import Member
@@ -245,7 +245,7 @@ def _timeline(
         events, ambiguous = search.results(account)
         found["timeline"] += events
         found["ambiguous_removals"] += ambiguous
-        warnings += search.warnings
+        warnings += [*(skipped_warnings(reader.skipped(), reader.used) if reader else ()), *search.warnings]
         names |= search.names
     found["timeline"].sort(key=lambda one: in_ns(one["to"]))
     warnings += Selector(names, *selected).warnings("stream with a timeline")

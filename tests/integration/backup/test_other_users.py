@@ -55,6 +55,8 @@ class Scene:
             "hold": ("account_hold", live),
             "verify": ("backup_info", {**whole, "set": "latest", "verify": "full"}),
             "info": ("backup_info", {**whole, "newest_only": True}),
+            "timeline": ("backup_info", {**here, "newest_only": True, "timeline": True}),
+            "export": ("backup_messages", {**here, "stream": "ORDERS", "dest": str(self.home / "orders.jsonl")}),
             "drill": ("backup_drill", {**whole, "server_binary": str(self.home / "nats-server")}),
             "prune": ("backup_prune", {**here, "keep_last": 1}),
             "pin": ("backup_pin", {**here, "reason": "audit"}),
@@ -109,11 +111,11 @@ def assert_refused(done: Result, path: Path, error: str = "file_refused") -> Non
 
 READERS = ("restore", "restore_before", "restore_stream", "recover", "hold", "verify", "info", "drill", "prune", "copy")
 CASES = [
-    *((task, "set") for task in (*READERS, "backup", "pin", "merge", "metrics", "report")),
+    *((task, "set") for task in (*READERS, "backup", "pin", "merge", "metrics", "report", "timeline", "export")),
     *((task, "set file") for task in ("restore", "recover", "verify", "prune", "backup")),
     *((task, "set directory") for task in ("restore", "verify", "prune", "backup")),
-    *((task, "stream") for task in (*READERS, "backup", "merge")),
-    *((task, "data") for task in ("restore", "verify", "drill", "prune", "copy", "backup")),
+    *((task, "stream") for task in (*READERS, "backup", "merge", "timeline", "export")),
+    *((task, "data") for task in ("restore", "verify", "drill", "prune", "copy", "backup", "export")),
     *((task, "account") for task in ("restore", "recover", "hold", "verify", "info", "copy", "metrics")),
     *((task, "repository") for task in ("restore", "restore_stream", "recover", "hold", "info", "prune")),
 ]
@@ -232,7 +234,7 @@ def test_the_owner_can_use_all_that_root_wrote(scene: Scene, other: Server, serv
         rounds.publish(other, "orders", b"more")
         tasks: list[tuple[str, Result]] = [
             ("backup", other.connection()),
-            *((name, {}) for name in ("verify", "drill", "pin", "copy", "metrics", "report")),
+            *((name, {}) for name in ("verify", "drill", "pin", "copy", "metrics", "report", "timeline", "export")),
             ("fetch", {"path": str(scene.home / "fetched" / "APP")}),
             ("restore", {**other.connection(), **restore}),
         ]

@@ -251,6 +251,10 @@ def store(world: World) -> dict[str, Any]:
     }
 
 
+def export(world: World, path: str, **more: Any) -> dict[str, Any]:
+    return {"path": path, "dest": str(world.root / "new" / "one.jsonl"), **more}
+
+
 def binary(world: World) -> dict[str, Any]:
     return {"server_binary": str(world.server.program), "temp_path": "/tmp"}
 
@@ -432,6 +436,17 @@ CASES: dict[str, dict[str, Case]] = {
         "damaged": Case(lambda w: {"path": damaged(w), "dest": str(w.root / "one")}, user=None, word="backup_invalid"),
         "no directory": Case(
             lambda w: {"path": str(w.root / "none"), "dest": str(w.root / "one")}, user=None, word="path_not_found"
+        ),
+    },
+    "jetstream_backup_messages": {
+        "an export": Case(lambda w: export(w, str(w.backup), stream="ONE"), user=None, changed=True),
+        "a count": Case(lambda w: {"path": str(w.backup), "stream": "ONE"}, user=None),
+        "no such stream": Case(lambda w: export(w, str(w.backup), stream="NONE"), user=None, word="stream_not_found"),
+        "damaged": Case(lambda w: export(w, damaged(w)), user=None, word="backup_invalid"),
+        "a file in the way": Case(
+            lambda w: {"path": str(w.backup / "ONE"), "dest": f"{a_file(w)}/one.jsonl"},
+            user=None,
+            word="path_not_writable",
         ),
     },
     "jetstream_notify": {

@@ -482,6 +482,29 @@ def test_a_damaged_backup_is_no_recovery_point(make_repository):
     assert own.events("S") == [event]
 
 
+@pytest.mark.parametrize("kind", ["directory", "encrypted"])
+def test_damage_in_the_newest_set_hides_no_purge_silently(make_repository, kind):
+    own = make_repository(kind)
+    own.create("S", 5)
+    own.backup("full")
+    root = Path(own.where["path"].removeprefix("file://"))
+    earlier = set(root.rglob("*"))
+    own.ask("STREAM.PURGE.S")
+    own.backup("full")
+    hidden = 0
+    for path in [one for one in root.rglob("*") if one.is_file() and one not in earlier]:
+        content = path.read_bytes()
+        for damaged in (b"", b"x" * len(content)):
+            path.write_bytes(damaged)
+            found = own.info()
+            if "purged" not in kinds(found["timeline"]):
+                hidden += 1
+                assert len(rounds.warned(found, "repository_damaged")) == 1, (path, found)
+        path.write_bytes(content)
+    assert hidden >= 6
+    assert rounds.warnings(own.info()) == []
+
+
 def test_bad_input(make_repository, tmp_path):
     own = make_repository("encrypted")
     own.create("S", 1)

@@ -21,6 +21,7 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from ..._base.notes import Note
+from ..._base.text import listing
 from ..._base.times import time_text
 from ..._nats.model import Json, StreamState
 from ..._snapshot.errors import FormatError
@@ -54,12 +55,13 @@ _THREADS = 4
 class AccountHistory(t.NamedTuple):
     """The sets of an account, and the merge log of each stream."""
 
+    address: str
     openers: t.Sequence[Opener]
     merges: t.Callable[[str], Merges]
 
     @classmethod
     def of(cls, reader: RepositoryReader) -> AccountHistory:
-        return cls(reader.openers(), reader.repository.merge_logs.merges)
+        return cls(reader.repository.address, reader.openers(), reader.repository.merge_logs.merges)
 
     @classmethod
     def of_backup(cls, path: str, manifest: Manifest) -> AccountHistory:
@@ -73,7 +75,7 @@ class AccountHistory(t.NamedTuple):
             lambda _stream, _files: contextlib.nullcontext(path),
             is_local=True,
         )
-        return cls([lambda: opened], lambda _stream: of_backup(path).read_if_possible())
+        return cls(path, [lambda: opened], lambda _stream: of_backup(path).read_if_possible())
 
 
 class _Effort(t.NamedTuple):
@@ -159,7 +161,7 @@ class Search:
         self._sets: dict[int, _Set | None] = {}
         self._by_digest: dict[str, Point] = {}
         self._configs: dict[str, Json] = {}
-        #: All streams in the opened sets, and the warnings about increments that cannot be read.
+        #: All streams in the opened sets, and the warnings about backups that cannot be read.
         self.names, self.warnings = set[str](), list[Note]()
         self._load(range(len(openers))[-1:])
         chosen = sum(map(Selector(self.names, streams, exclude).__contains__, self.names))
@@ -168,6 +170,26 @@ class Search:
         self._known: dict[str, tuple[list[Sighting], Timeline]] = {}
         self._thorough = _bisect(self._sets, self._load, self._gaps, self._effort.steps)
         self._timelines = {name: self._with_increments(name) for name in self._streams()}
+        if unread := self._unread_at_end():
+            text = (
+                f"The timeline of {source.address} can lack the latest events: {unread} is damaged or unreadable. "
+                "Verify the repository, and take a new backup."
+            )
+            self.warnings.append(Note("repository_damaged", text, cause="timeline_incomplete"))
+
+    def _unread_at_end(self) -> str:
+        """What keeps a timeline from reaching the newest set. Earlier damage hides no loss: a later point shows it."""
+        sets = [one for _position, one in sorted(self._sets.items(), reverse=True)]
+        if sets and sets[0] is None:
+            return "the newest backup set"
+        streams = []
+        for name in sorted(self.names):
+            for one in filter(None, sets):
+                digest = one.about.streams[name].digest if name in one.about.streams else ""
+                if digest or one.is_gone(name):
+                    streams += [name] if digest and digest not in self._by_digest else []
+                    break
+        return f"the newest backup of {listing(streams, 5)}" if streams else ""
 
     def _load(self, positions: t.Sequence[int]) -> None:
         """Each thread gets neighbors: the next point of a journal costs only its changes."""
