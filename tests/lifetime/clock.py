@@ -47,7 +47,7 @@ def inject(clock: Clock, modules: Iterable[types.ModuleType]) -> None:
 
     class HostDatetime(datetime.datetime, metaclass=AnyDatetime):
         @classmethod
-        def now(cls, tz: datetime.tzinfo | None = None) -> HostDatetime:
+        def now(cls, tz: datetime.tzinfo | None = None) -> datetime.datetime:
             return cls.fromtimestamp(clock.host_time(), tz)
 
     def time_ns() -> int:

@@ -40,7 +40,7 @@ class Platform:
     def holds(self, *allowed):
         """Assert that the repository has one of these lists of changes. Overlapping runs can repeat a change."""
         files = sorted(self.repository.glob(".cluster/jwts/[!.]*"))
-        changes = [one for one, _ in groupby(json.loads(one.read_text())["accounts"] for one in files)]
+        changes = [one for one, _same in groupby(json.loads(one.read_text())["accounts"] for one in files)]
         assert changes in allowed, f"wrong versions: {files}"
 
 

@@ -21,10 +21,10 @@ class WatchedStage(Stage):
 
     sites = ()
 
-    def enter_context(self, manager):
-        if isinstance(manager, Sites):
-            self.sites = [manager]
-        return super().enter_context(manager)
+    def enter_context(self, cm):
+        if isinstance(cm, Sites):
+            self.sites = [cm]
+        return super().enter_context(cm)
 
     def streams(self, scene):
         return [

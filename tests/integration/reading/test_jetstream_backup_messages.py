@@ -5,6 +5,7 @@
 
 import base64
 import collections
+import functools
 import json
 import os
 import random
@@ -379,7 +380,7 @@ def test_a_failure_leaves_the_old_file(make_repository, nats_cli, tmp_path):
         own.refuses("wrong_key", **options, identity_file=key)
     # Without a manifest, the damage shows only after the first lines are written.
     nats_cli.run(own.server, "backup", "stream", "S", tmp_path / "S", "--no-progress")
-    limited = lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))  # noqa: E731
+    limited = functools.partial(resource.setrlimit, resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
     fails(MODULE, {**options, "path": str(tmp_path / "S")}, "no_space", str(dest), preexec=limited)
     flip(data := data_of(tmp_path / "S"), data.stat().st_size - 5000)
     fails(MODULE, {**options, "path": str(tmp_path / "S")}, "backup_invalid", "Use another backup")

@@ -24,7 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increm
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import NO_RANGES
 
-from .test_journal import History, Memory, history, new_keys, short  # noqa: F401 - fixtures
+from .test_journal import History, Memory, history, new_keys, short  # noqa: F401  fixtures  # pylint: disable=unused-import
 from .test_journal_damage import Locks
 
 # ruff: noqa: F811

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remo
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.journal import Entry
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
-from .test_journal import History, Memory, history, new_keys, short  # noqa: F401 - fixtures
+from .test_journal import History, Memory, history, new_keys, short  # noqa: F401  fixtures  # pylint: disable=unused-import
 
 # ruff: noqa: F811
 
