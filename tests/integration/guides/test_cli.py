@@ -28,6 +28,8 @@ ROWS = [
     for line in PAGE.splitlines()
     if line.startswith("| `")
 ]
+# These modules have no connection options.
+OFFLINE = {"jetstream_backup_info", "jetstream_backup_messages"}
 each_row = pytest.mark.parametrize("row", ROWS, ids=lambda row: row[0][0])
 
 
@@ -45,6 +47,11 @@ def options(place: Workplace) -> dict[str, Any]:
     return {name.rpartition(".")[2]: one["doc"]["options"] for name, one in found.items()}
 
 
+def flags_in(usage: str) -> set[str]:
+    spellings = usage.replace("[no-]", "") + usage.replace("[no-]", "no-")
+    return set(re.findall(r"^ +(?:-\w, )?(--[\w-]+)", spellings, re.MULTILINE))
+
+
 def test_the_page_names_the_tested_cli() -> None:
     assert ROWS
     assert f"CLI {DEFAULT_CLI}" in PAGE
@@ -53,19 +60,24 @@ def test_the_page_names_the_tested_cli() -> None:
 @each_row
 def test_commands_and_flags_exist(row: list[list[str]], place: Workplace) -> None:
     commands, flags, _modules, _options = row
-    for command in commands:
+    for entry in commands:
+        command, *required = re.split(r" (?=--)", entry)
         shown = place.output(f"{command} --help")
         # An unknown command prints its parent's help, and an alias prints the main name.
         assert re.search(rf"^usage: {command.replace(' raft ', ' cluster ')}( [\[<]|$)", shown, re.MULTILINE)
-        spellings = shown.replace("[no-]", "") + shown.replace("[no-]", "no-")
-        assert set(flags) <= set(re.findall(r"^ +(?:-\w, )?(--[\w-]+)", spellings, re.MULTILINE))
+        assert {*flags, *required} <= flags_in(shown)
+
+
+def test_every_flag_of_backup_edit_is_named(place: Workplace) -> None:
+    own = flags_in(place.output("nats backup edit --help").partition("Global Flags:")[0])
+    assert own - set(re.findall(r"--[\w-]+", PAGE)) == {"--progress", "--no-progress"}
 
 
 @each_row
 def test_modules_and_options_exist(row: list[list[str]], options: dict[str, Any]) -> None:
     _commands, flags, modules, listed = row
     assert not flags or len(flags) == len(listed)
-    for module in modules or options.keys() - {"jetstream_backup_info"}:
+    for module in modules or options.keys() - OFFLINE:
         assert module in options
         for entry in listed:
             path, _colon, value = entry.partition(": ")

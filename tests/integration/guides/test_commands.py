@@ -33,6 +33,7 @@ CALM = [
     "docs/setup.md",
     f"{REPAIR}#assess",
     "docs/restore.md",
+    "docs/messages.md",
     "docs/verify.md",
     f"{REPAIR}#evacuate",
 ]
