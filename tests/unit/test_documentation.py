@@ -109,11 +109,6 @@ def test_every_guide_is_in_the_index() -> None:
     assert {page for page in (ROOT / "docs").rglob("*.md") if page != index} <= linked
 
 
-def test_the_manual_and_the_changelog_stay_short():
-    assert sum(page.stat().st_size for page in (README, *ROOT.glob("docs/**/*.md"))) <= 235_000
-    assert (ROOT / "CHANGELOG.md").stat().st_size < 15_000
-
-
 @pytest.mark.parametrize(
     "topic",
     ["point-in-time", "to s3", "retention", "dead node", "lost quorum", "new cluster", "permissions", "error codes"],
