@@ -313,3 +313,320 @@ releases:
           name: runbook_store
           namespace: null
     release_date: '2027-01-01'
+  1.3.0:
+    changes:
+      bugfixes:
+        - A V1 backup with more than 2 million subjects, or an index above 32 MiB,
+          could not be restored selectively or merged, and full verification ignored
+          its index.
+        - A confirmed node_loss or quorum_loss no longer stops with a parser error
+          on ansible-core 2.16.
+        - A confirmed restore uses the backup sets that its plan showed.
+        - A drill that found a difference early in a long stream failed with a connection
+          error instead of naming it.
+        - A file that was missing from one backup set no longer marks the sets that
+          share the backup as damaged.
+        - A journal that lost its head was ignored and then pruned. Heads and markers
+          are now rebuilt.
+        - A merge in another cluster of the same name neither releases a protected
+          backup set nor makes the real merge skip jobs.
+        - A merge into a busy stream with more than 2 million interior deletes failed
+          with ``stream_busy``, and a merge of a few keys listed all keys of the bucket.
+        - A merge no longer needs ``allow_data_loss`` for messages that would have
+          expired anyway.
+        - A module that fails or is cancelled after it has changed something reports
+          ``changed``.
+        - A point-in-time restore warns with ``older_backup`` whenever no backup reaches
+          the requested time.
+        - A prune lists the backup sets once, not once for each journal.
+        - A scheduled backup consolidated the chains of a continuous backup in every
+          run, so each off-site copy uploaded whole streams.
+        - A standalone server with a cluster name receives one restore at a time.
+        - An empty ``NATS_URL`` or other connection variable counts as unset, as in
+          the ``nats`` CLI.
+        - An idle stream no longer keeps the packs of deleted streams from being pruned.
+        - Compiled code is now also cached if the home directory is group-writable,
+          as in execution environments. The cache is then in the private directory
+          ``/var/tmp/natsops-<uid>``.
+        - Consumers that were restored from a rewritten V1 snapshot got a new creation
+          time at each server start.
+        - Continuous backup - reread renewed credentials files and NATS contexts,
+          and exit if access stays denied for a minute.
+        - Corrected the commands of ``stream_copies_differ``, ``mirror_missing`` and
+          ``mirror_purged``.
+        - Declarations accept long retention times in seconds, and saved ``nats``
+          CLI output beside them, as 1.1.0 did.
+        - In a super-cluster, a restored stream stays in its own cluster. Otherwise
+          the run warns with ``cluster_differs`` or ``cluster_unknown``.
+        - List all accounts on nats-server before 2.10.28 and 2.11.2. Only a random
+          256 were inspected.
+        - Match accounts by ID in operator mode. A renamed account, or a shared or
+          reused name, caused false losses and advice that rolled back intact streams.
+          Repairs and restores now choose the repository directory by ID.
+        - Object stores - read an object back if its write got no response or a server
+          error, and retry after HTTP 409.
+        - Object stores - refuse ``lock_days`` on ``rclone serve s3``, where each
+          lock request overwrote its object.
+        - Off-site copies upload fewer incremental backups twice.
+        - On an untested ansible-core, repairs prove a server's host and user before
+          they change it.
+        - Point-in-time restores, listings and prunes pass over damaged sets and journal
+          entries. Errors name the last good recovery point.
+        - Probe streams and fences no longer overlap with streams whose subjects begin
+          with a wildcard.
+        - Promotions on 2.15 keep the source sequence of the last message before a
+          deleted tail.
+        - Recovery points use server time, so a wrong clock on the backup host no
+          longer selects the wrong state. Backups warn with ``clock_skew``.
+        - Restores and promotions on 2.15 no longer raise the sequence in the last
+          ``Nats-Stream-Source`` header of an interest stream if its source has only
+          skipped messages since.
+        - Retention deleted the history of continuous backups. It now keeps up to
+          7 days of it by default.
+        - Retention keeps the backup set of a lost stream after a partial restore,
+          also on a new backup host.
+        - Runbooks keep the link, the aliases and the boot setting of a systemd unit
+          that they stop and start.
+        - Runbooks no longer print the warnings of internal module calls on ansible-core
+          2.21 and 2.22.
+        - Runbooks read an off-site copy with the environment's credentials if those
+          in ``jetstream_copies`` cannot, as 1.1.0 did.
+        - Saved cluster states and accepted losses are compared with backups in server
+          time.
+        - Scheduled backups and new backup chains no longer interrupt continuous history.
+        - Verifications and restores report the loss of a backup set in an object
+          store.
+        - With ``lock_days``, packs are locked before their commit, and the next backup
+          locks what a killed one left unlocked.
+        - assess - a memory stream that its server cannot back up is the warning ``backup_unsupported``,
+          not a critical finding.
+        - assess - remembers an accepted loss while other losses remain.
+        - assess, node_loss, jetstream_peer_remove - an ephemeral consumer on a dead
+          server is no loss, and blocks no repair.
+        - backup - with ``jetstream_system``, a stream whose leader lacks messages
+          fails, and its account is not pruned. An incomplete follower causes a warning.
+        - backup and restore - backups store a fenced stream with the application's
+          configuration, and restores strip the fence from existing backups. Both
+          warn with ``stream_fenced``.
+        - backup, assess and the repair runbooks - messages that retention would have
+          removed anyway are no longer a loss, and protect no backup set. ``assess``
+          lists such a stream as ``stream_reset``.
+        - backup_host role - a failed or interrupted run leaves the working installation.
+          The role stages changes, and installs them after a successful backup. The
+          upgrade and each change of the requirements create a new virtual environment,
+          so list libraries that you installed by hand in ``backup_host_requirements``.
+        - backup_host role - name the file that a ``file`` lookup cannot read.
+        - backup_host role - refuse to switch an installation to another cluster and
+          repository, which silently ended the first cluster's backups. ``backup_host_replace``
+          allows it.
+        - backup_host role - reject invalid ``jetstream_notifications``, and notify
+          even if the virtual environment is broken.
+        - cluster_loss - count the lost messages of a stream that was recreated, before
+          or after the loss.
+        - cluster_loss and restore roles - an account is restored after those that
+          it mirrors or sources from. The run waited a minute for such an origin,
+          and then reported it as unreachable.
+        - cluster_loss role - an account with unusable credentials, no usable backup
+          or an impossible placement no longer blocks the others. The plan lists it,
+          and the run fails after it has restored the rest.
+        - desired state - a killed recreation of an empty stream no longer loses its
+          consumers.
+        - 'desired state and sites - ``recreate: backup``, ``state: absent``, ``prune``,
+          promotions and rejoins no longer lose acknowledged messages if an application
+          updates its stream during the run. Where the server cannot block that update,
+          the run fails with ``stream_busy`` or ``fence_lifted``.'
+        - evacuate - refuses to move a stream whose replicas have diverged.
+        - jetstream_account_hold - a held stream no longer fills from its sources,
+          which prevented its restore.
+        - jetstream_backup_copy - retention at the destination keeps the backup set
+          that an unfinished merge needs.
+        - jetstream_backup_copy - the off-site set with a lost stream stays protected
+          until the backup of its recovery has arrived.
+        - jetstream_backup_copy, jetstream_backup_fetch - transfer merge logs, pins,
+          and verification and drill results. A repeated merge from an off-site copy
+          returned finished jobs. A run that transfers only a log or a pin reports
+          a change.
+        - jetstream_backup_drill, drill - a drill no longer passes if the newest backup
+          set is damaged or has lost a backup.
+        - jetstream_cluster_info - ``stream_copies_differ`` also finds replicas that
+          lack their oldest messages, and gaps in busy streams.
+        - jetstream_cluster_info - no longer reports ``server_unhealthy`` for a busy
+          server that skipped its health check.
+        - jetstream_kv_restore - it warns with ``repository_damaged`` if it passes
+          over a damaged backup set.
+        - merge - if newer messages have replaced all backed-up ones of a recreated
+          stream, the merge still renumbers it, which ends the loss report.
+        - node_loss - report the losses of a server that is known only by its peer
+          ID, and fence it. Finished jobs and expired messages no longer count as
+          lost.
+        - node_loss and quorum_loss restart an empty 2.10 server that does not receive
+          the meta log.
+        - node_loss, quorum_loss - read a saved cluster state from an object store
+          also if the repository is a directory.
+        - node_loss, quorum_loss, salvage - a resumed run reports streams that it
+          only had to release, and counts lost messages.
+        - node_loss, quorum_loss, salvage, jetstream_account_hold, jetstream_account_recover
+          - a repair reverted streams and consumers to their backed-up configuration.
+          It now keeps later changes, and the plan lists them.
+        - quorum_loss - report the lost messages of streams whose server was shut
+          down cleanly or has been dead for minutes.
+        - replace_disks - the plan warns if an old store will lower a server's storage
+          limit, and the closing message has the steps that restore it. A rerun no
+          longer wipes a server that was catching up.
+        - restore - a rollback uses the requests that the preflight checked, and a
+          failure no longer leaves a leaderless stream fenced.
+        - restore - no longer fails with ``stream_not_found`` if a busy meta leader
+          learns of the restored stream late.
+        - restore - require ``restore_into`` to restore a deleted account's backups
+          into a new account with its name, unless all IDs are new.
+        - restore, desired state and sites - on a cluster, the consumers of a backup
+          no longer reappear on a seeded mirror, or after a deletion that follows
+          a restore within seconds. They could also leave a restored consumer unresponsive.
+        - sites - a rejoin or switchover checks that the mirror fits before it deletes
+          the former origin. A failover fails if the old site accepted messages behind
+          its fence. A resumed promotion waits for its replicas.
+        - sites - warn with ``jobs_at_risk`` that a mirror can purge a replica of
+          an interest stream on 2.11 and 2.12.
+      minor_changes:
+        - A point-in-time restore returns the ``recovery_point`` that it reached.
+        - Backup chains end by size, not after 32 runs or 10,000 intervals. ``chain_max=0``
+          of a continuous backup sets no number.
+        - Backups to an object store compact their packs, also with a metadata-only
+          key or object lock. A restore downloads only the data of its streams. Such
+          backup sets have format 3, which earlier releases refuse, so upgrade all
+          hosts of a repository.
+        - Commands in findings and reports no longer contain ``restore_replace_confirm``
+          or ``--force``. They first print a plan, or ask.
+        - Every fallback from an incremental to a full backup now warns, with the
+          new code ``increment_failed`` where no other applies. The metrics ``natsops_archive_fallbacks``
+          and ``natsops_runbook_last_run_fallbacks`` count them, and the alert ``NatsopsRepeatedFullBackups``
+          reports those of a continuous backup.
+        - If the backup host is unreachable, the recovery runbooks print a command
+          that runs them on the controller.
+        - Incremental and continuous backups of streams with many interior deletes
+          store only the new deletions, and no longer fall back to full backups above
+          300,000. They keep an index in the cache directory. Earlier releases refuse
+          such backup chains as too new.
+        - Incremental backups read small messages more than twice as fast.
+        - Incremental, consolidated and rewritten backups are compressed if ``cramjam``
+          is installed. The format is unchanged.
+        - Modules and runbooks warn with ``context_overridden`` if the environment
+          overrides a context. Errors name the server.
+        - Modules start faster, especially on Python 3.9 to 3.12. Runbooks on a local
+          connection start fewer processes.
+        - Object stores - support stores without conditional writes or range requests,
+          and ``file://`` without hard links.
+        - Restores and repairs count expired messages in ``expired``. They warn with
+          ``messages_expired`` if none is left, and with ``expires_soon`` before the
+          last message or a consumer with an ``inactive_threshold`` expires.
+        - Runbooks and ``backup_host`` warn about unknown, unused ``jetstream_*``
+          variables, and suggest variables by meaning.
+        - Selective and point-in-time restores, renames, merges, drills, reruns and
+          full verifications are several times faster for small messages if ``numba``
+          is installed.
+        - The ``slow_checksums`` notice also names ``numba``, ``cramjam`` and ``pyrage``
+          if a long run would have gained from them.
+        - The role ``backup_host`` and ``execution-environment.yml`` install ``cramjam``
+          and ``numba`` if pip finds their wheels, and otherwise continue without
+          them. They need about 300 MB of disk space. On an offline host, add their
+          wheels to the ``--find-links`` directory.
+        - The sizing calculator estimates the uploads to an object store.
+        - '``mode: auto`` no longer counts overwritten or acknowledged messages as
+          new. In a directory, it takes a full backup where that is faster.'
+        - assess - advise adding a login for an account that has streams but none
+          (``account_without_login``), instead of a backup that cannot help. ``assess_ignore_accounts``
+          lists accounts that need no backups.
+        - assess and the repairs - the finding ``account_usage_stale`` reports servers
+          that still count a removed peer's data.
+        - backup role - in operator mode with a full resolver, the run stores the
+          newest JWT of every account. The system user needs ``$SYS.REQ.CLAIMS.LIST``
+          and ``$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP``; without them, the run warns. ``jetstream_backup_copy``
+          and ``jetstream_backup_rekey`` include the JWTs.
+        - backup role - with ``jetstream_system``, the run warns of accounts that
+          have streams but no credentials, records them in the repository, and exports
+          ``natsops_backup_uncovered_accounts`` for the alert ``NatsopsAccountsUncovered``.
+          ``jetstream_ignore_accounts`` lists the exceptions.
+        - backup_host role - ``backup_host_instance`` installs the jobs of several
+          clusters side by side.
+        - cluster_loss role - the run pushes the backed-up account JWTs if the resolver
+          has only the system account, and otherwise those in ``cluster_loss_push_accounts``.
+          It never replaces a newer JWT.
+        - history - this new playbook and its AWX template print the timeline, and
+          the command that plans the undo of each loss.
+        - jetstream_account_hold, jetstream_account_recover - add the option ``last_picture``
+          and the result ``changes``.
+        - jetstream_account_recover - add the option ``stale_survivors``, which quorum_loss
+          sets for an outdated meta group.
+        - jetstream_backup_info - ``restorable`` includes earlier backup chains, also
+          when listing an object store.
+        - jetstream_backup_info - ``timeline`` lists when streams were created, deleted,
+          purged, rolled back or reconfigured, with the last recovery point before
+          each event. The report page draws it with the recovery window.
+        - jetstream_backup_info, jetstream_backup_drill - return ``skipped_sets``,
+          the damaged sets that are newer than the selected ones.
+        - jetstream_backup_messages - this new module counts, searches and exports
+          the messages in a backup, lists the revisions of a key, and extracts an
+          object.
+        - jetstream_backup_metrics, jetstream_backup_report - a directory whose account
+          is now backed up into another directory raises no alerts, and drills of
+          the repository skip it.
+        - jetstream_backup_prune, backup - the rule ``recovery_window`` keeps every
+          recovery point of a duration. A prune shows the window before and after,
+          and the report page and the metrics show it with its gaps.
+        - jetstream_cluster_info - return ``logins`` and ``given_up_ids``. In operator
+          mode, the ``name`` of an entry in ``accounts`` is only a label, here and
+          in ``jetstream_peer_remove`` and ``jetstream_peer_evacuate``.
+        - jetstream_cluster_info - return the configurations of streams and durable
+          consumers, and ``clock_offset``.
+        - jetstream_kv_restore - request a few selected keys instead of reading the
+          entire live bucket.
+        - jetstream_notify - the notification of a report names the sending host and
+          the ``backup_host`` instance.
+        - jetstream_stream_restore, jetstream_account_restore - ``headers``, ``exclude_headers``,
+          ``payload_match`` and ``exclude_payload_match`` select messages as ``nats
+          backup edit`` does.
+        - replace_disks - ``replace_disks_keep_store=false`` deletes each old store,
+          for disks that cannot hold two.
+        - restore, cluster_loss - warn if the saved cluster state has a newer configuration
+          than the backup.
+        - runbooks - ``jetstream_credentials_dir`` names a directory of ``.creds``
+          files on the backup host. Every run reads it, so new tenants need no change
+          to the inventory.
+        - verify - a full verification covers the recovery window (``recovery_window``
+          in ``jetstream_backup_info``), and reads shared files once.
+      release_summary: A timeline of backups, message exports without a restore, backups
+        of account JWTs, and several clusters on one backup host.
+      security_fixes:
+        - Salt snapshots and incremental backups. Their checksums let the holder of
+          a metadata key guess short messages.
+    fragments:
+      - accelerators.yml
+      - account-ids.yml
+      - aged-buckets.yml
+      - backup-host-instances.yml
+      - chains-and-compaction.yml
+      - disks-and-advice.yml
+      - history-and-export.yml
+      - losses-and-replicas.yml
+      - object-stores.yml
+      - one-damaged-object.yml
+      - recovery-window.yml
+      - repair-after-changes.yml
+      - repository-interface.yml
+      - restore-after-time.yml
+      - safety-rules.yml
+      - small-messages.yml
+      - source-header.yml
+      - start-up.yml
+      - stream-deletion.yml
+      - tenants.yml
+      - timeline-and-tenants.yml
+      - variables-and-contexts.yml
+    modules:
+      - description: Count, search and export the messages in a JetStream backup.
+        name: jetstream_backup_messages
+        namespace: ''
+      - description: Discover accounts, and back up and restore their JWTs.
+        name: runbook_accounts
+        namespace: ''
+    release_date: '2027-01-04'

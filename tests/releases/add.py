@@ -55,7 +55,8 @@ def main(words):
             program.shapes = results[name] = {}
             part(program)
         (program.stored / "seen.json").write_text(json.dumps(program.seen), encoding="utf-8")
-        installation = backup_host.record(collections, Path(directory) / "controller")
+        instances = "role backup_host variable backup_host_instance" in offers
+        installation = backup_host.record(collections, Path(directory) / "controller", instances=instances)
         place.mkdir()
         (place / backup_host.ARCHIVE).write_bytes(installation)
         with tarfile.open(place / "controller_content.tar.xz", "w:xz") as archive:

@@ -12,20 +12,28 @@ from servers.host import Host
 ARCHIVE = "backup_host.tar.xz"
 RELEASES = sorted(path.parent.name for path in HERE.glob(f"*/{ARCHIVE}"))
 PAYLOADS = (b"1", b"2")
-_PATHS = "etc/natsops-backup etc/systemd/system/{,*/}natsops-* opt/natsops var/{lib,log}/natsops var/backups/nats"
+#: From 1.3.0, an installation has a second, named instance.
+INSTANCE, INSTANCE_PAYLOADS = "staging", (b"a", b"b", b"c")
+_PATHS = "etc/natsops* etc/systemd/system/{,*/}natsops-* opt/natsops* var/{lib,log}/natsops* var/backups/nats*"
 # Libraries, code and caches are large, and the role installs them again.
-_EXCLUDED = ("opt/natsops/venv/*", "opt/natsops/releases/*/*", "var/lib/natsops/.*/*")
+_EXCLUDED = ("opt/natsops*/venv/*", "opt/natsops*/releases/*/*", "opt/natsops*/bin/*.pyz", "var/lib/natsops*/.*/*")
 
 
-def record(collections, home):
+def record(collections, home, *, instances):
     """Run the role of the collection below `collections`, and return an archive of the installation."""
-    with Server() as server, Host("keeper", systemd=False) as host:
-        rounds.create_stream(server, "ORDERS")
-        rounds.publish(server, "ORDERS.a", *PAYLOADS)
-        controller = Controller(home, server, host)
-        controller.environment["ANSIBLE_COLLECTIONS_PATH"] = str(collections)
-        controller.variables |= {"backup_host_continuous": ["APP"], "backup_keep": {"daily": 30}}
-        controller.run()
+    with Host("keeper", systemd=False) as host:
+        wanted = [({"backup_host_continuous": ["APP"], "backup_keep": {"daily": 30}}, PAYLOADS)]
+        wanted += [
+            ({"backup_host_continuous": ["APP"], "backup_host_instance": INSTANCE}, INSTANCE_PAYLOADS)
+        ] * instances
+        for number, (variables, payloads) in enumerate(wanted):
+            with Server() as server:
+                rounds.create_stream(server, "ORDERS")
+                rounds.publish(server, "ORDERS.a", *payloads)
+                controller = Controller(home / str(number), server, host)
+                controller.environment["ANSIBLE_COLLECTIONS_PATH"] = str(collections)
+                controller.variables |= variables
+                controller.run()
         excluded = " ".join(f"--exclude='{one}'" for one in _EXCLUDED)
         host.run("bash", "-c", f"cd / && tar -cJf /srv/{ARCHIVE} {excluded} {_PATHS}")
         return host.path(f"/srv/{ARCHIVE}").read_bytes()

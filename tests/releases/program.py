@@ -9,6 +9,7 @@ result and report. A part leaves out what that version cannot do yet.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import re
@@ -24,16 +25,18 @@ from integration import rounds
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from integration.site import promotion_kit
-from servers import Cluster, Options, Server, oracle, wait_for
+from servers import Cluster, Options, Server, bulk, credentials, oracle, wait_for
 from servers.ansible import playbook_environment
 from servers.binaries import nats_server
 from servers.sites import Sites
+from servers.tenants import Deployment
 
 #: The servers that write each format of snapshots.
 LINES = {"v1": "2.12.15", "v2": Options().version if Options().line >= (2, 15) else "2.15.3"}
 #: Programs decide on the values of these. Of all others, only the type is kept.
 _VERDICTS = ("changed", "error", "failed", "format", "outcome", "passed", "schema", "status", "valid", "verb")
 _OF_ANSIBLE = ("invocation", "warnings", "deprecations", "exception", "diff")
+_OPERATOR = {"type": "operator"}
 _TYPES = {bool: "a truth value", int: "a number", float: "a number", str: "a text", list: "a list", dict: "a mapping"}
 
 
@@ -256,6 +259,82 @@ class Program:
             server.stop()
             shutil.copytree(server.store, root.with_name(f"{kind}-server"))
 
+    def chains(self, kind):
+        """Deletion deltas. In a store, several runs append to one file. Of a directory, a copy gets the merge log."""
+        if not self.can("backup_messages", "path"):
+            return
+        root, keys = self.stored / "chains" / kind, {}
+        root.mkdir(parents=True)
+        where = {"path": root / "APP"}
+        if kind == "store":
+            for option in ("metadata_recipients", "recipients"):
+                key = pyrage.x25519.Identity.generate()
+                root.with_name(f"{option}.txt").write_text(f"{key}\n")
+                keys[option] = [str(key.to_public())]
+            where = {"path": f"file://{root}/APP", "identity_file": root.with_name("metadata_recipients.txt")}
+        with Server(Options(version=LINES["v2"])) as server:
+            own = {**server.connection(), **where}
+            rounds.create_stream(server, "KEYS", max_msgs_per_subject=1, duplicate_window=3600 * 10**9)
+            rounds.create_stream(server, "JOBS", retention="workqueue", duplicate_window=3600 * 10**9)
+            rounds.publish(server, "JOBS.mail", b"1", b"2")
+            # Deltas begin at 256 gaps. A file is continued while it is small beside the earlier ones.
+            for number, written in enumerate((range(600), range(1, 600, 2), [2], [4], [6])):
+                bulk.publish(server, (f"KEYS.{one}" for one in written))
+                done = self.module(f"backup {number}", "account_backup", **own, **keys, sets=True, mode="incremental")
+                self.look(f"chains/{kind}/{done['set']}", server)
+            if kind == "store":
+                self.module("timeline", "backup_info", **where, timeline=True)
+            else:
+                self.module("messages", "backup_messages", **where, stream="KEYS", dest=self.home / "KEYS.jsonl")
+                oracle.ask(server, "STREAM.PURGE.JOBS")
+                rounds.publish(server, "JOBS.mail", b"new")
+                merge = {"streams": ["JOBS"], "on_conflict": "merge", "safety_path": self.home / "before-chain-merge"}
+                self.module("merge", "account_restore", **own, set="latest", **merge)
+                self.module("copy", "backup_copy", **where, dest=f"file://{root.with_name('copy')}")
+            server.stop()
+            shutil.copytree(server.store, root.with_name(f"{kind}-server"))
+
+    def continuous(self):
+        """A continuous backup in a directory. Its set files say where its history begins."""
+        if not self.can("backup_messages", "path"):
+            return
+        with Server(Options(version=LINES["v2"])) as server:
+            fill(server)
+            for number in range(2):
+                go_on(server, b"later")
+                options = {**server.connection(), "path": self.stored / "continuous" / "APP", "duration": 1}
+                self.module(f"backup {number}", "account_archive", **options)
+            self.look("continuous", server)
+
+    def tenants(self):
+        """Operator mode: account JWTs and an uncovered account, in a directory and in its encrypted copy."""
+        if not self.can("backup_messages", "path"):
+            return
+        root, key = self.stored / "tenants", pyrage.x25519.Identity.generate()
+        (root / "copy").mkdir(parents=True)
+        (root / "key.txt").write_text(f"{key}\n")
+        with contextlib.closing(Server(Options(version=LINES["v2"], auth="jwt"))) as server:
+            site = Deployment(server, self.home / "deployment")
+            shop, uncovered = site.add("shop"), site.add("uncovered", login=False)
+            runbooks = self._runbooks(
+                server,
+                jetstream_accounts=[],
+                jetstream_credentials_dir=str(site.directory),
+                jetstream_repository=str(root / "repository"),
+                jetstream_copies=[{"dest": f"file://{root}/copy", "recipients": [str(key.to_public())]}],
+            )
+            runbooks.environment["NATS_URL"] = server.url
+            self.playbook("first backup", runbooks, "backup")
+            site.revoke(shop, site.user(shop, root / "revoked.creds"))
+            self.playbook("backup after a revocation", runbooks, "backup")
+            shutil.copytree(site.directory, root / "credentials")
+            shutil.copy(site.system.client, root / "system.creds")
+            self.seen["tenants"] = {
+                "operator": credentials.encode_jwt(server.setup.operator, server.setup.operator.public, "", _OPERATOR),
+                "accounts": {one.name: [one.id, one.jwt] for one in (site.system, shop, uncovered)},
+                "messages": [one.decode() for one in shop.sent],
+            }
+
     def runbooks(self):
         """The runbooks of every day, and their reports."""
         with Server(Options(version=LINES["v2"])) as server:
@@ -346,6 +425,10 @@ PARTS = {
     "merge": Program.merge,
     "plain store": lambda program: program.store("plain"),
     "encrypted store": lambda program: program.store("encrypted"),
+    "chain in a directory": lambda program: program.chains("directory"),
+    "chain in a store": lambda program: program.chains("store"),
+    "continuous backup": Program.continuous,
+    "tenants": Program.tenants,
     "runbooks": Program.runbooks,
     "sites": Program.site,
     "cluster": Program.cluster,

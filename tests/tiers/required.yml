@@ -18,6 +18,8 @@ quick:
   - integration/releases/test_stored.py::test_places[plain-1.1.0]
   - integration/releases/test_stored.py::test_packs_journals_and_records[encrypted-1.2.0]
   - integration/releases/test_stored.py::test_merge_logs_and_safety_backups_in_a_store[encrypted-1.2.0]
+  - integration/releases/test_stored.py::test_chains_with_deltas_links_and_salts[store-1.3.0]
+  - integration/releases/test_stored.py::test_commit_markers
   - integration/releases/test_stored.py::test_backups_without_sets
   - integration/releases/test_stored.py::test_safety_backups
   - integration/releases/test_stored.py::test_exported_state

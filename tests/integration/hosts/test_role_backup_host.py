@@ -177,7 +177,30 @@ def test_the_installation_of_a_release_is_upgraded_and_removed(release, host, se
     assert rounds.messages(server, "ORDERS") == len(backup_host.PAYLOADS)
 
     controller.run("-e", "backup_host_state=absent")
+    assert old_set.is_dir()
+    if release != "1.2.0":
+        upgrade_and_remove_the_named_instance(host, server, tmp_path / "named")
     assert not host.run("find", "/etc", "/opt", "-name", "natsops*").stdout
+
+
+def upgrade_and_remove_the_named_instance(host, server, home):
+    name = f"natsops-{backup_host.INSTANCE}"
+    (old_code,) = host.path(f"/opt/{name}/releases").iterdir()
+    (old_set,) = host.path(f"{REPOSITORY}-{backup_host.INSTANCE}/APP").glob("2*Z")
+    assert f"{name}-archive@APP.service" in units(host)
+    rounds.publish(server, "ORDERS.a", b"3", b"4")
+    controller = Controller(home, server, host)
+    controller.variables["backup_host_instance"] = backup_host.INSTANCE
+    controller.run()
+    assert not old_code.exists()
+    assert f"{name}-archive@APP.service" not in units(host)
+    host.run("systemctl", "is-active", f"{name}-backup.timer")
+    assert len(list(old_set.parent.glob("2*Z"))) == 2
+    rounds.delete_all(server)
+    restore = ("ansible-playbook", "natsops.jetstream.restore", "-e", f"restore_set={old_set.name}")
+    host.run(f"/opt/{name}/bin/natsops-run", *restore)
+    assert rounds.messages(server, "ORDERS") == len(backup_host.INSTANCE_PAYLOADS)
+    controller.run("-e", "backup_host_state=absent")
     assert old_set.is_dir()
 
 

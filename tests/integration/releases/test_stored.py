@@ -12,6 +12,8 @@ import tarfile
 from types import SimpleNamespace
 
 import jsonschema
+import nats
+import pyrage
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import NewerVersionError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.safety import SafetyDirectory
@@ -35,10 +37,13 @@ from servers.sites import Sites
 
 #: 0.1.0 had no places, sites, exports and safety backups.
 LATER = [version for version in RELEASES if version != "0.1.0"]
+#: The header of an S2 padding chunk with 16 bytes.
+SALT = b"\xfe\x10\x00\x00"
 each_release = pytest.mark.parametrize("stored", RELEASES, indirect=True)
 each_later_release = pytest.mark.parametrize("stored", LATER, indirect=True)
 each_release_with_merges = pytest.mark.parametrize("stored", [one for one in LATER if one != "1.0.0"], indirect=True)
 each_release_with_journals = pytest.mark.parametrize("stored", RELEASES[RELEASES.index("1.2.0") :], indirect=True)
+each_release_with_deltas = pytest.mark.parametrize("stored", RELEASES[RELEASES.index("1.3.0") :], indirect=True)
 
 
 @pytest.fixture
@@ -163,7 +168,8 @@ def test_packs_journals_and_records(stored, kind, make_server):
     server, where, prefix = make_server(), in_store(stored, kind), f"stores/{kind}/"
     names = [one.removeprefix(prefix) for one in json.loads((stored / "seen.json").read_text()) if prefix in one]
     full, packed, _interval, last = names
-    assert json.loads((stored / prefix / "APP" / "sets" / f"{packed}.json").read_text())["place"] == 2
+    head = json.loads((stored / prefix / "APP" / "sets" / f"{packed}.json").read_text())
+    assert head["place"] == (2 if stored.parent.name == "1.2.0" else 3)
     assert list(stored.glob(f"{prefix}APP/journal/*/data/*"))
     newest = do("backup_info", **where, set="latest")["backups"]
     assert {(one["last_full_check"]["valid"], one["last_drill"]["passed"]) for one in newest} == {(True, True)}
@@ -199,6 +205,130 @@ def test_merge_logs_and_safety_backups_in_a_store(stored, kind, make_server):
     saved = json.loads((stored / "seen.json").read_text())[f"safety backup in {kind}"]
     do("stream_restore", **server.connection(), **where | {"path": where["path"] + saved})
     assert oracle.dump(server, "JOBS") == newest
+
+
+def chain_in(stored, kind):
+    root = stored / "chains"
+    if kind == "directory":
+        return {"path": root / kind / "APP"}
+    return {"path": f"file://{root}/{kind}/APP", "identity_file": root / "recipients.txt"}
+
+
+@each_release_with_deltas
+@pytest.mark.parametrize("kind", ["directory", "store"])
+@pytest.mark.min_server("2.11")
+def test_chains_with_deltas_links_and_salts(stored, kind, make_server, tmp_path):
+    server, where, prefix = make_server(), chain_in(stored, kind), f"chains/{kind}/"
+    names = [one.removeprefix(prefix) for one in json.loads((stored / "seen.json").read_text()) if prefix in one]
+    account = where["path"]
+    if kind == "store":
+        account = tmp_path / "fetched" / "APP"
+        do("backup_fetch", **where | {"source": where["path"], "path": account})
+        assert any(b"natsops-link" in one.read_bytes() for one in account.glob("latest/KEYS/tail-*"))
+    manifest = rounds.manifest(account / "latest" / "KEYS")
+    assert (manifest["manifest"], manifest["chain"]["deltas"]) == (2, True)
+    assert manifest["chain"].get("linked", False) == (kind == "store")
+    assert all(SALT in one.read_bytes() for one in account.glob("latest/KEYS/*.s2"))
+
+    listed = do("backup_info", **where, verify="full")
+    assert (listed["valid"], [one["set"] for one in listed["sets"]]) == (True, names)
+    for name in names:
+        assert_restores(server, seen(stored, prefix + name), **where, set=name)
+
+    # The release's own server continues the chain, which a restored stream would end.
+    if server.line >= (2, 15):
+        put_store(server, stored / "chains" / f"{kind}-server")
+    rounds.publish(server, "KEYS.8", b"today")
+    keys = {name: value for name, value in listed["sets"][0].items() if name.endswith("recipients") and value}
+    now = oracle.picture(server)
+    added = do("account_backup", **server.connection(), **where, **keys, sets=True, mode="incremental")
+    assert server.line < (2, 15) or rounds.of(added, "KEYS")["new_messages"] == 1
+    assert set(names[:-1]) <= set(do("backup_prune", path=where["path"], keep_last=1)["removed"])
+    assert do("backup_info", **where, verify="full")["valid"]
+    assert_restores(server, now, **where, set="latest")
+
+
+@each_release_with_deltas
+def test_commit_markers(stored):
+    where, account = chain_in(stored, "store"), stored / "chains" / "store" / "APP"
+    names = sets_in(account / "sets")
+    assert sorted(one.name.partition(".")[0] for one in account.glob("commits/*")) == names
+    (account / "sets" / f"{names[1]}.json").unlink()
+    found = run_module("jetstream_backup_info", json.loads(json.dumps({**where, "verify": "full"}, default=str)))
+    assert (found["valid"], names[1] in json.dumps(found)) == (False, True), found
+
+
+@each_release_with_deltas
+@pytest.mark.min_server("2.11")
+def test_set_files_with_timing(stored, make_server):
+    server, account = make_server(), stored / "continuous" / "APP"
+    assert json.loads((account / f"{sets_in(account)[-1]}.json").read_text())["timing"]["since"]
+    assert do("backup_info", path=account, verify="full")["valid"]
+    assert do("backup_prune", path=account, keep_last=9)["recovery_window"]["after"]
+    assert_restores(server, seen(stored, "continuous"), account, set="latest")
+    go_on(server, b"today")
+    now = oracle.picture(server)
+    do("account_archive", **server.connection(), path=account, duration=1)
+    assert_restores(server, now, account, set="latest")
+
+
+@each_release_with_deltas
+@pytest.mark.min_server("2.15")
+def test_copied_merge_logs(stored, make_server, tmp_path):
+    """Only the part of the log in the copy shows that the jobs which are gone again were merged before."""
+    server, copy = make_server(version=LINES["v2"]), stored / "chains" / "copy" / "APP"
+    (part,) = copy.glob("merges/*-*.json")
+    assert all(one["created"] for one in json.loads(part.read_text())["streams"])
+    put_store(server, stored / "chains" / "directory-server")
+    oracle.ask(server, "STREAM.PURGE.JOBS", {"keep": 1})
+    merge = {"streams": ["JOBS"], "on_conflict": "merge", "safety_path": tmp_path / "safety"}
+    again = do("account_restore", **server.connection(), path=f"file://{copy}", set="latest", **merge)
+    assert (rounds.statuses(again), rounds.messages(server, "JOBS")) == ({"JOBS": "unchanged"}, 1)
+
+
+@each_release_with_deltas
+@pytest.mark.parametrize("kind", ["repository", "copy"])
+@pytest.mark.min_server("2.11")
+def test_account_jwts(stored, kind, make_server, tmp_path):
+    """A new server of the release's operator knows only the system account."""
+    root, known = stored / "tenants", json.loads((stored / "seen.json").read_text())["tenants"]
+    system, resolver = known["accounts"]["SYS"], tmp_path / "resolver"
+    operator = {"operator": known["operator"], "system_account": system[0], "resolver_preload": dict([system])}
+    server = make_server(auth="none", extra={**operator, "resolver": {"type": "full", "dir": str(resolver)}})
+    runbooks = Runbooks(
+        server,
+        tmp_path,
+        jetstream_system={"servers": server.urls, "credentials": str(root / "system.creds")},
+        jetstream_accounts=[],
+        jetstream_credentials_dir=str(root / "credentials"),
+        jetstream_ignore_accounts=["uncovered"],
+        jetstream_repository=f"{'file://' * (kind == 'copy')}{root / kind}",
+        jetstream_identity_file=str(root / "key.txt"),
+    )
+    runbooks.environment["NATS_URL"] = server.url
+    old = sorted((root / kind).glob(".cluster/jwts/*"))
+    assert (len(old), len(list((root / kind).glob(".cluster/uncovered/*")))) == (2, 1)
+
+    async def read(login):
+        client = await nats.connect(server.url, user_credentials=str(root / login), allow_reconnect=False)
+        try:
+            return [(await client.jetstream().get_msg("ORDERS", seq)).data.decode() for seq in (1, 2, 3)]
+        finally:
+            await client.close()
+
+    for verb, variables in (("verify", {}), ("cluster_loss", {"cluster_loss_confirm": server.name})):
+        ran = runbooks.run(verb, **variables)
+        assert not ran.code, ran.output
+    assert {one.stem: one.read_text() for one in resolver.glob("*.jwt")} == dict(known["accounts"].values())
+    assert oracle.run(read("credentials/shop.creds")) == known["messages"]
+    with pytest.raises(nats.errors.Error, match="Authorization"):
+        oracle.run(read("revoked.creds"))
+
+    key = pyrage.x25519.Identity.from_str((root / "key.txt").read_text().strip())
+    copies = [{"dest": f"file://{root}/copy", "recipients": [str(key.to_public())]}] * (kind == "copy")
+    ran = runbooks.run("backup", backup_keep={"last": 1}, jetstream_copies=copies)
+    assert not ran.code, ran.output
+    assert sorted((root / kind).glob(".cluster/jwts/*")) == old[1:]
 
 
 @each_later_release
@@ -283,6 +413,9 @@ def test_pictures_and_held_streams(stored, make_cluster, tmp_path):
     cluster, expected, held = make_cluster(), seen(stored, "cluster"), seen(stored, "held")["ONE"]
     account = stored / "cluster" / "held" / "APP"
     oracle.ask(cluster, "STREAM.CREATE.ONE", held["config"])
+    if any("natsops.created" in one.read_text() for one in account.glob(".natsops-held/*")):
+        # Such a record shows that the cluster has kept the consumers. One that it lacks was deleted since.
+        rounds.create_consumers(cluster, "ONE", held["consumers"])
     for state in ("healthy", "repaired"):
         picture = str(stored / "cluster" / state / "latest-picture.json")
         found = kit.run("cluster_info", cluster, last_picture=picture, sample_interval=0)["findings"]
