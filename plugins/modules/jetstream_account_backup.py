@@ -306,6 +306,13 @@ vanished:
     since: {description: When the loss was first detected (RFC 3339)., type: str}
     exists: {description: Whether the account has a stream of this name., type: bool}
     others: {description: Backup sets that contain messages from later losses., type: list, elements: str}
+    cause:
+      description:
+        - Only if the loss is uncertain. V(unknown) means that the stream was recreated or restored, and no message is
+          left that shows which.
+        - V(purged) means that a purge looks the same. Such a set is protected for 30 days.
+      type: str
+      version_added: 1.4.0
     on_conflict:
       description: If the stream exists, the O(ignore:on_conflict) value required to restore it, V(merge) or
         V(replace).

@@ -94,9 +94,11 @@ options:
     description:
       - Whether to list what happened to the streams in RV(timeline). It covers all retained backups, regardless of
         O(set), O(before) and O(newest_only).
-      - The module compares the configurations, counts and consumers of consecutive recovery points, and reads no
-        messages. For an encrypted store, a metadata key is enough. A change that was undone before the next recovery
-        point leaves no event.
+      - The module compares the configurations, counts and consumers of consecutive recovery points. For an
+        encrypted store, a metadata key is enough. A change that was undone before the next recovery point leaves no
+        event.
+      - Where counts cannot tell a purge from compaction, or a complete restore from a partial one, it reads the
+        messages if its key can decrypt them.
       - Where a store has no backup set for the recovery points around an event, the module downloads that stream's
         incremental backups to find them, if its key can decrypt them.
     type: bool
@@ -597,7 +599,7 @@ ambiguous_removals:
   description:
     - Streams whose ordinary removals cannot be told from a purge, with C(account), C(stream), the period C(from) and
       C(to), the number of removed C(messages), and C(msg).
-    - C(cause) is V(acknowledgements), V(ttl), V(overwrites), V(limits) or V(max_age).
+    - C(cause) is V(acknowledgements), V(ttl), V(overwrites), V(limits), V(max_age) or V(merge).
     - C(largest_drop) is where the message count fell most, with C(from), C(to), C(messages) and C(recovery_point), or
       V(null) if it never fell.
   type: list

@@ -47,8 +47,11 @@ options:
       - V(ACCOUNT > STREAM @ SEQUENCE) accepts only the loss of messages after that sequence.
       - V(ACCOUNT > STREAM @ SEQUENCE @ 2026-11-22T10:15:00Z) applies only to backups and saved cluster states from
         before that time.
+      - V(ACCOUNT > STREAM @ purges) accepts only purges and deleted messages. It can also have a time.
       - Any other stream in O(backups) or O(last_picture) causes a critical finding if it is missing (V(stream_lost)),
         was recreated (V(stream_recreated)), or ends at a lower sequence (V(stream_behind)).
+      - It causes a warning if it was purged (V(stream_purged)), still lacks messages of an earlier loss
+        (V(stream_incomplete)), or may have been recreated (V(loss_unproven)).
       - Messages that retention would have removed by now are not a loss (V(stream_reset)).
     type: list
     elements: str
@@ -134,7 +137,8 @@ findings:
           V(meta_members_differ), V(meta_no_leader), V(meta_quorum_at_edge), V(meta_quorum_lost),
           V(meta_rescue_in_force) and V(several_meta_groups).
         - Stream codes are V(placement_cannot_be_met), V(stream_behind), V(stream_copies_differ), V(stream_copy_ahead),
-          V(stream_ghost_peer), V(stream_left_over), V(stream_lost), V(stream_missing), V(stream_missing_replicas),
+          V(stream_ghost_peer), V(stream_incomplete), V(stream_purged), V(loss_unproven),
+          V(stream_left_over), V(stream_lost), V(stream_missing), V(stream_missing_replicas),
           V(stream_moving), V(stream_near_limit), V(stream_no_leader), V(stream_only_on_dead_server),
           V(stream_quorum_at_edge), V(stream_quorum_lost), V(stream_recreated), V(stream_replica_absent),
           V(stream_replica_behind), V(stream_reset), V(stream_single_copy), V(streams_not_listed) and
@@ -175,6 +179,21 @@ findings:
         - Empty if there is no backup or the stream does not exist.
       type: str
       version_added: 1.1.0
+    recovery_point:
+      description: The C(before) value for that restore, if the loss is older than the newest backup. Otherwise empty.
+      type: str
+      version_added: 1.4.0
+unproven:
+  description:
+    - Streams that can have lost messages without a finding, each with C(account), C(stream) and C(cause).
+    - V(not_compared) means that only counts were compared with the backup. Ruling out a rollback needs an entry in
+      O(accounts) that may get messages.
+    - The other causes name the ordinary removal that can hide a purge, as in C(ambiguous_removals) of
+      M(natsops.jetstream.jetstream_backup_info).
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.4.0
 trusted:
   description: Whether the cluster was observed long enough for a reliable result.
   returned: with system credentials

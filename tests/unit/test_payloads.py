@@ -35,7 +35,7 @@ def packed(module: str) -> set[str]:
 @pytest.mark.parametrize(
     ("module", "needless"),
     [
-        *((name, _CHECKS) for name in ("cluster_info", "peer_remove", "meta_rescue", "site_info")),
+        *((name, _CHECKS) for name in ("peer_remove", "meta_rescue", "site_info")),
         *((name, _BACKUPS) for name in ("backup_report", "backup_metrics", "backup_merge", "account_export")),
         ("stream_restore", "_backup.sets"),
     ],

@@ -7,23 +7,21 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
-import functools
-import math
 import time
 import typing as t
 from collections import Counter, defaultdict
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from .._base.notes import Note
 from .._base.text import count, listing
 from .._cluster.accounts import AccountIndex
 from .._cluster.findings import copies, sourcing, strays, usage
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
 from .._cluster.findings.health import Held, by_item, find, on_silent_servers, unasked_accounts, without_server
-from .._cluster.findings.losses import Accepted, Earlier, find_losses
-from .._cluster.picture.inventory import newest, without_jetstream
+from .._cluster.findings.losses import Losses
+from .._cluster.picture.inventory import without_jetstream
 from .._cluster.picture.model import Picture, of_live
 from .._cluster.picture.result import finding_values, picture_values, simulation_values
 from .._cluster.picture.views import Json, stream_view
@@ -35,7 +33,6 @@ from .._nats.errors import OptionsError
 from .._nats.listing import with_consumers
 from .._nats.offline import ephemeral_among
 from .._nats.system import NotSystemAccountError
-from .._repository.local import merge_log
 from .._snapshot.states import Key, State, time_ns
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
@@ -43,18 +40,17 @@ from .shared.cluster import watching
 from .shared.inventory import (
     HOLDINGS,
     Evidence,
-    histories,
+    account_options,
     identify,
     inventory_of,
     match_accounts,
-    older_backups,
     read_backups,
     read_last_picture,
+    started_api,
     streams_without_copy,
-    superseded_at,
     unassigned_streams,
-    vanished,
 )
+from .shared.losses import Comparison, given_up, parse_given_up
 
 if t.TYPE_CHECKING:
     from .shared.place_streams import RemoteSets
@@ -63,7 +59,6 @@ if t.TYPE_CHECKING:
 SCHEMA = "natsops.picture/1"
 GIVEN_UP = ArgumentSpec({"given_up": {"type": "list", "elements": "str", "default": []}})
 PLACE = ArgumentSpec({"place": {"type": "str"}, "as_of": {"type": "str"}, **OPENS})
-_BETWEEN, _AT = " > ", " @ "
 INFO_SPEC = HOLDINGS.merge(GIVEN_UP.merge(PLACE)).merge(
     ArgumentSpec(
         {
@@ -98,9 +93,10 @@ async def info(context: Context) -> Outcome:
         known = await _evidence(context, picture.accounts, map(of_live, picture.streams), place)
         held = await _held_by(context, picture, known, without_jetstream(picture))
         nowhere, unlisted, silent = await streams_without_copy(context, watch, picture)
-    losses_found, warnings = await asyncio.to_thread(_lost, context, picture, held, known, place)
+    comparison = await _compare(context, known, place)
+    lost = await _lost(context, picture, held, known, comparison)
     gone = _gone(context, known.accounts)
-    losses_found = [*without_server([key for key in nowhere if key not in gone], losses_found)]
+    losses_found = [*without_server([key for key in nowhere if key not in gone], lost.findings)]
     # The remedy of a difference would replace a stray copy.
     differences = [one for one in differences if all(one.stream.label != other.stream.label for other in astray)]
     of_copies = (*strays.findings(picture, astray), *copies.findings(picture, differences))
@@ -113,10 +109,11 @@ async def info(context: Context) -> Outcome:
         "schema": SCHEMA,
         "scope": "cluster",
         "missing": [*_missing(picture), *_notes(held), *unlisted],
-        **picture_values(await asyncio.to_thread(_with_merge_times, picture, known, place), streams=lists),
+        **picture_values(await asyncio.to_thread(_with_merge_times, picture, comparison), streams=lists),
         **_summary(context, picture.streams),
         **_identities(context, known.accounts),
         **finding_values(strays.held_back(found, astray)),
+        **_unproven(lost),
         "stray_copies": [strays.values(picture, one) for one in astray],
         "differing_replicas": [copies.values(picture, one) for one in differences],
         "only_on_dead": [
@@ -124,12 +121,12 @@ async def info(context: Context) -> Outcome:
         ],
     }
     if params["simulate_loss"]:
-        lost = select(picture, params["simulate_loss"])
+        dead = select(picture, params["simulate_loss"])
         # A live server that did not list its streams may still have them. This proves nothing, but is not a finding.
-        partly = {one.peer for one in picture.servers if one.unlisted} & lost
+        partly = {one.peer for one in picture.servers if one.unlisted} & dead
         holdings = {**held, **await _held_by(context, picture, known, partly)}
-        values["simulation"] = simulation_values(picture, simulate(picture, lost, holdings))
-    return Outcome(False, values, warnings=tuple(warnings))
+        values["simulation"] = simulation_values(picture, simulate(picture, dead, holdings))
+    return Outcome(False, values, warnings=tuple(comparison.warnings))
 
 
 async def _refused(context: Context, picture: Picture) -> dict[str, str]:
@@ -148,33 +145,13 @@ def _identities(context: Context, accounts: AccountIndex) -> Json:
     }
 
 
-def _merge_times(known: Evidence, place: RemoteSets | None) -> t.Callable[[State], int]:
-    """Returns a lookup of the time of a stream's last merge, in the merge log beside its newest backup."""
-    paths = {(one.account, one.stream): one.path for one in newest(known.backups)}
-    opened = {
-        one.path: history.logs for history in (place.accounts.values() if place else ()) for one in history.newest
-    }
-    logs_in = functools.cache(merge_log.in_account)
-
-    def last_merge(stream: State) -> int:
-        if (path := paths.get(stream.key, "")) in opened:
-            log = opened[path].merges(stream.stream)
-        else:
-            log = merge_log.of_backup(path, logs_in).read_if_possible() if path else []
-        return max(
-            (one.at for one in log if one.produced(stream.created) and not one.plain), default=stream.traits.merged
-        )
-
-    return last_merge
-
-
-def _with_merge_times(picture: Picture, known: Evidence, place: RemoteSets | None) -> Picture:
+def _with_merge_times(picture: Picture, comparison: Comparison) -> Picture:
     """For `merged_at`."""
-    last_merge = _merge_times(known, place)
     streams = (
-        dataclasses.replace(one, traits=one.traits._replace(merged=last_merge(of_live(one)))) for one in picture.streams
+        dataclasses.replace(one, traits=one.traits._replace(merged=comparison.last_merge(of_live(one))))
+        for one in picture.streams
     )
-    return dataclasses.replace(picture, streams=tuple(streams)) if known.backups else picture
+    return dataclasses.replace(picture, streams=tuple(streams))
 
 
 async def _strays(context: Context, watch: Watch, picture: Picture, interval: float) -> list[strays.Stray]:
@@ -204,7 +181,7 @@ def _summary(context: Context, streams: t.Iterable[t.Any]) -> Json:
 
 def _gone(context: Context, accounts: AccountIndex) -> set[Key]:
     """Streams that a person has given up completely."""
-    return {(one.account, one.stream) for one in given_up(context, accounts) if one.last_seq is None}
+    return {(one.account, one.stream) for one in given_up(context, accounts) if one.last_seq is None and not one.purges}
 
 
 async def _held_by(context: Context, picture: Picture, known: Evidence, peers: t.Iterable[str]) -> Held:
@@ -221,16 +198,36 @@ def _notes(held: Held) -> list[str]:
     return list(dict.fromkeys(note for inventory in held.values() for note in inventory.notes))
 
 
-def _lost(
-    context: Context, picture: Picture, held: Held, known: Evidence, place: RemoteSets | None
-) -> tuple[list[Finding], list[Note]]:
-    """Findings about streams that lost messages since the backups and the picture in the options."""
+async def _compare(context: Context, known: Evidence, place: RemoteSets | None, only: str = "") -> Comparison:
+    return await asyncio.to_thread(Comparison, context, known, place.accounts.values() if place else (), only)
+
+
+async def _lost(context: Context, picture: Picture, held: Held, known: Evidence, comparison: Comparison) -> Losses:
+    """The streams that lost messages since the backups and the picture in the options."""
     elsewhere = {(one.account, one.stream) for one, _servers in by_item(held) if not one.consumer}
     silent = {one.peer for one in picture.servers if one.unlisted}
+    # A message that has expired by now, on the fastest clock, proves no purge.
+    read_ns = time.time_ns() + int(max((one.clock_skew for one in picture.servers if one.alive), default=0) * 1e9)
+    live = {(one.account, one.name): dataclasses.replace(of_live(one), read_ns=read_ns) for one in picture.streams}
+    # Without a leader, each request would wait for its timeout.
+    has_api = picture.meta is None or bool(picture.meta.has_quorum and picture.meta.leader)
+    reachable = {
+        (one.account, one.name) for one in picture.streams if has_api and (one.group.leader or not one.cluster)
+    }
+    entries = account_options(context)
+
+    def login(account: str) -> t.AsyncContextManager[tuple[JetStream, str]] | None:
+        name = known.accounts.login_of(account)
+        return started_api(name, entries[name]) if name in entries else None
+
+    await comparison.ask(live, reachable, login, picture.server_time_ns)
     unlisted = picture.names(silent) if silent else ""
-    live = [of_live(stream) for stream in picture.streams]
-    at = picture.server_time_ns
-    return losses(context, live, known, place, at, known_elsewhere=elsewhere, unlisted=unlisted)
+    return await asyncio.to_thread(comparison.losses, live, picture.server_time_ns, elsewhere, unlisted)
+
+
+def _unproven(lost: Losses) -> Json:
+    """The result `unproven`."""
+    return {"unproven": [{"account": key[0], "stream": key[1], "cause": cause} for key, cause in lost.unproven.items()]}
 
 
 def _missing(picture: Picture) -> list[str]:
@@ -264,7 +261,7 @@ async def _of_account(
     ident = str(user.get("account") or "")
     account = str(user.get("account_name") or ident)
     listed = await api.streams()
-    fields = ("name", "config", "cluster", "delivered", "ack_floor")
+    fields = ("name", "config", "cluster", "delivered", "ack_floor", "created", "num_pending", "num_ack_pending")
     streams: list[Json] = []
     findings: list[Finding] = []
     views = []
@@ -287,12 +284,18 @@ async def _of_account(
         findings.extend(_finding("consumer", f"{account} > {view.name} > {name}") for name in durable)
     findings.extend(_finding("stream", f"{account} > {name}") for name in listed.missing)
     elsewhere = {(account, name) for name in (*listed.missing, *listed.offline)}
-    live = [of_live(view) for view in views]
-    known = await _evidence(context, {ident: account}, live, place)
-    at = min((time_ns(one.answered_at) for one in listed.items), default=0)
-    lost, warnings = await asyncio.to_thread(
-        losses, context, live, known, place, at, known_elsewhere=elsewhere, only=account
-    )
+    times = [time_ns(one.answered_at) for one in listed.items] or [0]
+    live = {(account, one.name): dataclasses.replace(of_live(one), read_ns=max(times)) for one in views}
+    known = await _evidence(context, {ident: account}, live.values(), place)
+    comparison = await _compare(context, known, place, account)
+
+    @contextlib.asynccontextmanager
+    async def login(_account: str) -> t.AsyncIterator[tuple[JetStream, str]]:
+        yield api, ident
+
+    reachable = {(account, one.name) for one in views if one.group.leader or not one.group.cluster}
+    await comparison.ask(live, reachable - elsewhere, login, min(times))
+    lost = await asyncio.to_thread(comparison.losses, live, min(times), elsewhere)
     findings.append(_only_account(account))
     missing = [
         f"Servers, the meta group, live replicas, other accounts and the impact of server failures. {exc.message}",
@@ -310,9 +313,10 @@ async def _of_account(
         "streams": streams if lists else [],
         **_summary(context, views),
         **_identities(context, known.accounts),
-        **finding_values((*lost, *findings)),
+        **finding_values((*lost.findings, *findings)),
+        **_unproven(lost),
     }
-    return Outcome(False, values, warnings=tuple(warnings))
+    return Outcome(False, values, warnings=tuple(comparison.warnings))
 
 
 def _signs(kind: str, label: str, view: t.Any) -> t.Iterator[Finding]:
@@ -354,35 +358,6 @@ def _only_account(account: str) -> Finding:
     return Finding("only_one_account_seen", WARNING, (account,), detail, remedy)
 
 
-# ------------------------------------------------------------
-# Compares live streams with the backups and the picture in the options of a module.
-
-
-def given_up(context: Context, accounts: AccountIndex) -> list[Accepted]:
-    """The streams of `given_up`, with or without `@ SEQUENCE` and `@ TIME`. Raises OptionsError for wrong entries."""
-    # Runbooks store entries with a time. Before 1.3.0, those had the account's name at that time.
-    return [
-        dataclasses.replace(one, account=(accounts.of_stored if one.until else accounts.of_input)(one.account))
-        for one in map(_given_up, context.params["given_up"])
-    ]
-
-
-def _given_up(label: str) -> Accepted:
-    account, between, rest = label.rpartition(_BETWEEN)
-    stream, *limits = (one.strip() for one in rest.split(_AT))
-    sequence, until = (*limits, "", "")[:2]
-    moment = time_ns(until)
-    named = between and account.strip() and stream
-    limited = len(limits) <= 2 and bool(limits) == sequence.isdecimal() and bool(until) == bool(moment)
-    if not (named and limited):
-        raise OptionsError(
-            f"given_up: {label!r} is not a valid entry. Use ACCOUNT > STREAM, as shown in the findings. To accept "
-            "only the loss of messages after a sequence, use ACCOUNT > STREAM @ SEQUENCE. To limit that to messages "
-            "stored before a time, use ACCOUNT > STREAM @ SEQUENCE @ 2026-11-22T10:15:00Z."
-        )
-    return Accepted(account.strip(), stream, int(sequence) if limits else None, moment / 1e9 if moment else None)
-
-
 async def open_place(context: Context) -> RemoteSets | None:
     """The sets in `place`, if it is given. Raises StoreError or BackupError."""
     if not context.params["place"]:
@@ -399,52 +374,9 @@ async def _evidence(
     backups, warnings = read_backups(context)
     known = [*backups, *(place.newest if place else ())], warnings
     last = await asyncio.to_thread(read_last_picture, context)
-    return match_accounts(await identify(context, names), live, last, known, map(_given_up, context.params["given_up"]))
-
-
-def losses(
-    context: Context,
-    live: t.Iterable[State],
-    evidence: Evidence,
-    place: RemoteSets | None,
-    at_ns: int,
-    *,
-    known_elsewhere: t.Container[Key] = (),
-    unlisted: str = "",
-    only: str = "",
-) -> tuple[list[Finding], list[Note]]:
-    """Findings about streams that lost messages, and warnings about backups that cannot be used.
-
-    `at_ns`: the server time.
-    `only`: the account of `live`, if there is only one. It may wait for the place, so call it in a thread.
-    """
-    accounts, last, backups, warnings = evidence
-    sets = [*histories(context), *(place.accounts.values() if place else ())]
-    gone, accepted = vanished(sets, accounts)
-    # The first backup in a new directory was not compared with the old one. That remains evidence until a later
-    # cluster state proves that nothing was lost. No backup run updates it, so it must not count for longer.
-    proven = last.taken if last and not last.without_backups else 0.0
-    ended = superseded_at(sets)
-    current = newest(one for one in backups if ended(one) == math.inf)
-    earlier = newest(one for one in backups if ended(one) < math.inf)
-    known = [one.earlier() for one in (*current, *earlier, *gone) if ended(one) > proven]
-    pictured = [Earlier(one, last.taken, proves=not last.without_backups) for one in last.states] if last else []
-    if only:
-        known = [one for one in known if one.state.account == only]
-        pictured = [one for one in pictured if one.state.account == only]
-    found = find_losses(
-        live,
-        known,
-        pictured,
-        older=older_backups(sets, accounts),
-        last_merge=_merge_times(evidence, place),
-        known_elsewhere=known_elsewhere,
-        unlisted=unlisted,
-        accepted=[*given_up(context, accounts), *accepted],
-        at_ns=at_ns,
-        accounts=accounts,
+    return match_accounts(
+        await identify(context, names), live, last, known, map(parse_given_up, context.params["given_up"])
     )
-    return found, [*warnings, *(note for one in sets for note in one.warnings)]
 
 
 def info_sentence(outcome: Outcome, _check: bool) -> str:

@@ -2,105 +2,134 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Finds the messages of a backup in a live stream that was restored or merged since.
-
-A merge can change the sequences of messages, but never their times. So the search goes by time.
-"""
+"""Gets the verdict on a live stream: asks the server for the messages that counts cannot replace."""
 
 from __future__ import annotations
 
 import asyncio
 import bisect
+import contextlib
+import dataclasses
+import typing as t
 
+from .._base.threads import in_thread
 from .._nats.api import JetStream
 from .._nats.deleted import stream_and_deleted
-from .._nats.errors import NatsError
-from .._nats.metadata import merged_at
-from .._nats.model import StreamInfo
-from .._nats.search import Neighbours, around
+from .._nats.errors import ConnectionLostError, NatsError
+from .._nats.listing import subject_pages
+from .._nats.model import ConsumerInfo, StreamInfo
+from .._nats.search import around
 from .._nats.session import Session
+from .._nats.subjects import may_publish
 from .._repository.checks.compare import state_of
-from .._repository.checks.recovery import FindOverlap, Overlap, time_range
+from .._repository.checks.evidence import FindOverlap, Stored, is_urgent, is_worth_reading, restores_since
 from .._repository.local import merge_log
 from .._repository.manifest import Manifest
-from .._snapshot.states import discontinuity, gained_older, is_recreated, of_backup, time_ns
+from .._snapshot.states import Durable, State, time_ns
+from .._snapshot.verdict import Counts, Evidence, Kind, Overlap, Question, Verdict, judge
 
 
-async def _window(js: JetStream, manifest: Manifest, info: StreamInfo) -> tuple[range, Neighbours]:
-    """The live sequences between the older and the newer messages than the backup's, and the messages at its end."""
-    ends, (first_ns, last_ns) = (info.state.first_seq, info.last_seq), time_range(manifest)
-    older = (await around(js, info.name, first_ns - 1, *ends)).before
-    end = await around(js, info.name, last_ns, *ends)
-    return range(older.sequence + 1 if older else 1, end.after.sequence if end.after else info.last_seq + 1), end
-
-
-def logged_merges(session: Session, info: StreamInfo, records: merge_log.Merges) -> merge_log.Merges:
+def logged_merges(session: Session, now: State, records: merge_log.Merges) -> merge_log.Merges:
     """The merges and restores that made the live stream."""
-    return merge_log.in_effect(records, merge_log.target_of(session.js, session.account, info.name), info)
+    return merge_log.in_effect(records, merge_log.target_of(session.js, session.account, now.stream), now)
 
 
-def logged_since(session: Session, manifest: Manifest, info: StreamInfo, log: merge_log.MergeLog) -> bool:
-    """Whether the merge log has a merge of the stream after its backup."""
-    return any(one.at > time_ns(manifest.started_at) for one in logged_merges(session, info, log.read_if_possible()))
+async def judge_live(
+    session: Session,
+    backup: Manifest,
+    now: StreamInfo | Manifest,
+    records: merge_log.Merges = (),
+    *,
+    consumers: t.Iterable[ConsumerInfo] | None = None,
+    known: Kind | None = None,
+    path: str = "",
+    thorough: bool = True,
+) -> Verdict:
+    """Compare a live stream, or the backup that was just taken of it, with an earlier `backup`.
 
-
-async def merged_since(session: Session, manifest: Manifest, info: StreamInfo, log: merge_log.MergeLog) -> bool:
-    """Whether a merge has rewritten the stream since its backup, and kept what that backup has.
-
-    An ordinary stream costs no request and no file access.
+    `records`: the stream's merge log. `consumers`: the live ones. `known`: as in `Evidence`. `path`: the directory of
+    `backup`, if it may be read.
+    Without `thorough`, a stream whose counts look right costs no request. An incremental backup checks it anyway.
     """
-    before, now = state_of(manifest), state_of(info)
-    gained = gained_older(now, before, time_ns(manifest.started_at))
-    noted = merged_at(info.config) > merged_at(manifest.config)
-    if not (noted or gained) and manifest.created == info.created:
-        return False
-    intact = not (before.messages and discontinuity(now, before))
-    if noted or not (gained or intact):
-        return intact
-    if intact and (gained or logged_since(session, manifest, info, log)):
-        return True
-    if not gained and not (now.messages and now.first_ts <= before.last_ts < now.last_ts):
-        return False
-    window, end = await session.run(lambda js: _window(js, manifest, info))
-    if gained:
-        # A rollback to an older backup leaves no sequences for the messages of this one.
-        return window.stop > before.last_seq and len(window) > before.last_seq - before.first_seq
-    # A plain restore of the backup has no later message from before its own creation.
-    return end.after is not None and time_ns(end.after.time) < time_ns(info.created)
+    before, state = state_of(backup), state_of(now)
+    if consumers is not None:
+        state = dataclasses.replace(state, durables={one.name: Durable.of(vars(one)) for one in consumers})
+    restores = restores_since(before, merge_log.backup_id(backup), logged_merges(session, state, records))
+    evidence = Evidence(state.read_ns, restores, known)
+    verdict = judge(before, state, evidence)
+    urgent = is_urgent(verdict, evidence)
+    if not (verdict.wants and (thorough or urgent or verdict.replaced)):
+        return verdict
+    # Reading the last backup of each changed bucket would slow every run down.
+    stored = Stored.at(before, path) if path and urgent else None
+    with contextlib.suppress(NatsError):  # a backup that is taken must still be committed
+        return judge(before, state, await session.run(lambda js: with_answers(js, before, state, evidence, stored)))
+    return verdict
 
 
-def is_earlier_state(manifest: Manifest, info: StreamInfo) -> bool:
-    """Whether a stream that was rolled back begins like its backup, as after a point-in-time restore."""
-    live, before = (of_backup("", info.name, one.state, {}) for one in (info, manifest))
-    return live.messages > 0 and not is_recreated(live, before)
+async def with_answers(js: JetStream, before: State, now: State, evidence: Evidence, stored: Stored | None) -> Evidence:
+    """The evidence with the answers that the verdict wants, where they can be had. Raises ConnectionLostError."""
+    asked: set[Question] = set()
+    while wanted := (verdict := judge(before, now, evidence)).wants - asked:
+        asked.add(question := min(wanted, key=lambda one: one.value))
+        try:
+            if question is not Question.KEYS:
+                found = await _overlap(js, before, now, counted=question is Question.COUNT)
+                evidence = evidence._replace(overlap=found or evidence.overlap)
+            elif stored and is_worth_reading(before, urgent=is_urgent(verdict, evidence)):
+                evidence = await _with_keys(js, stored, now, evidence)
+        except ConnectionLostError:
+            raise
+        except NatsError:
+            continue  # the verdict says what it lacks
+    return evidence
 
 
-async def has_same_history(session: Session, manifest: Manifest, info: StreamInfo, log: merge_log.MergeLog) -> bool:
-    """Whether a stream is the one of this backup, or was restored or merged from it."""
-    if not manifest.state.messages:  # no stream counts as rolled back from an empty backup
-        return manifest.created == info.created or 0 < manifest.state.last_seq <= info.last_seq
-    return (
-        not discontinuity(state_of(info), state_of(manifest))
-        or is_earlier_state(manifest, info)
-        or await merged_since(session, manifest, info, log)
+async def _overlap(js: JetStream, before: State, now: State, *, counted: bool) -> Overlap | None:
+    name, ends = now.stream, (now.first_seq, now.last_seq)
+    if not may_publish(js.permissions, f"{js.prefix}.STREAM.MSG.GET.{name}"):
+        return None
+    if not counted and now.created == before.created:
+        message = await js.message(name, before.last_seq, payload=False)
+        if message and time_ns(message.time) == before.last_ts:
+            return Overlap(before.last_seq, before.last_ts, before.last_seq + 1)
+    last, following = (
+        (one.sequence, time_ns(one.time)) if one else None for one in await around(js, name, before.end_ns, *ends)
     )
+    found = Overlap(*(last or (0, 0)), *(following or (now.last_seq + 1, 0)))
+    if not counted:
+        return found
+    older = (await around(js, name, before.first_ts - 1, *ends)).before
+    start = older.sequence + 1 if older else 1
+    info, deleted = await stream_and_deleted(js, name)
+
+    def present(first: int, stop: int) -> int:
+        first = min(max(first, info.state.first_seq), stop)
+        return stop - first - (bisect.bisect_left(deleted, stop) - bisect.bisect_left(deleted, first))
+
+    gaps = info.last_seq - before.last_seq - present(found.next_seq, info.last_seq + 1)
+    return found._replace(counts=Counts(present(start, found.next_seq), start, gaps))
+
+
+async def _with_keys(js: JetStream, stored: Stored, now: State, evidence: Evidence) -> Evidence:
+    subjects: set[int] = set()
+    async for page in subject_pages(js, now.stream, ">", f"stream {now.stream}"):
+        subjects.update(hash(one.encode("utf-8", "surrogateescape")) for one in page)
+    # Keys expire while they are listed.
+    at_ns = time_ns((await js.stream_info(now.stream)).server_now())
+    return evidence._replace(keys=await in_thread(lambda _stop: stored.keys(now, subjects, at_ns)))
 
 
 def live_overlap(session: Session) -> FindOverlap:
     """Searches the live streams. Call the result in a thread."""
     loop = asyncio.get_running_loop()
 
-    async def search(js: JetStream, manifest: Manifest) -> Overlap:
-        window, end = await _window(js, manifest, await js.stream_info(manifest.stream))
-        now, deleted = await stream_and_deleted(js, manifest.stream)
-        first = max(window.start, now.state.first_seq)
-        gaps = bisect.bisect_left(deleted, window.stop) - bisect.bisect_left(deleted, first)
-        return Overlap(window.stop - first - gaps, time_ns(end.before and end.before.time), window.stop)
+    async def search(js: JetStream, before: State) -> Overlap | None:
+        return await _overlap(js, before, state_of(await js.stream_info(before.stream)), counted=True)
 
-    def find(manifest: Manifest) -> Overlap | None:
-        try:
-            return asyncio.run_coroutine_threadsafe(session.run(lambda js: search(js, manifest)), loop).result()
-        except NatsError:
-            return None
+    def find(before: State) -> Overlap | None:
+        with contextlib.suppress(NatsError):
+            return asyncio.run_coroutine_threadsafe(session.run(lambda js: search(js, before)), loop).result()
+        return None
 
     return find

@@ -15,14 +15,14 @@ from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.text import count
 from .._base.threads import in_thread
-from .._base.times import SECOND, ZERO, format_ns, parse_ns
+from .._base.times import SECOND, format_ns, parse_ns
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
 from .._nats.normal import stream_changes
 from .._nats.session import Session
 from .._nats.unfinished import application_config, fence_notes, fence_of
 from .._repository.checks.backup import Backup
-from .._repository.checks.compare import consumers_back, unchanged_since, went_back
+from .._repository.checks.compare import consumers_back, state_of, unchanged_since
 from .._repository.checks.records import last_check, last_drill, why_suspect, with_known_damage
 from .._repository.errors import (
     BackupError,
@@ -33,9 +33,12 @@ from .._repository.local.directory import (
     TAILS,
 )
 from .._repository.local.previous import DIRECTORIES
+from .._repository.local.vanished import purge_note
 from .._repository.manifest import Manifest
 from .._repository.writer import PreviousBackups
-from .continuity import logged_since, merged_since
+from .._snapshot.states import time_ns
+from .._snapshot.verdict import Kind
+from .continuity import judge_live, logged_merges
 from .options import BackupOptions
 from .preflight import (
     Source,
@@ -158,7 +161,7 @@ async def plan_backup(
     source: Source | None = None
     if target.glanced is not None and not options.renew:
         source = await session.run(read)
-        if _is_current(target.glanced, source):
+        if _is_current(target.glanced, source) and not _was_merged(session, target.glanced, source, target):
             return Unchanged(target.glanced, source.notes)
     base = await _inspect(target, info.name, options, write=write)
     if options.replaces:
@@ -167,7 +170,7 @@ async def plan_backup(
         source = await session.run(read)
     manifest = base.manifest if base else None
     reason = why_transfer(base, source, force=options.force)
-    if reason is None and options.renew:
+    if reason is None and (options.renew or (manifest and _was_merged(session, manifest, source, target))):
         reason = Reason(Cause.CHANGED)
     if reason is None:
         manifest = t.cast("Manifest", manifest)
@@ -177,7 +180,7 @@ async def plan_backup(
         source = await _compared(session, source, manifest, target, options)
     instead = why_full(source, base, reason, options, target.previous)
     if instead or base is None:
-        if manifest and not options.replaces and _is_current(manifest, source):
+        if manifest and not (options.replaces or source.merged) and _is_current(manifest, source):
             source = dataclasses.replace(source, unchanged_since=format_ns(manifest.recovery_ns))
         return Full(source, reason, instead, first=base is None)
     return Incremental(source, reason, base)
@@ -185,6 +188,13 @@ async def plan_backup(
 
 def _is_current(manifest: Manifest, source: Source) -> bool:
     return manifest.fence == source.fence and unchanged_since(manifest, source.info, source.consumers)
+
+
+def _was_merged(session: Session, manifest: Manifest, source: Source, target: Target) -> bool:
+    """For a stream with the counts of its backup. A merge can have filled as many gaps as a purge has made since."""
+    records = target.log.read_if_listed() if manifest.state.num_deleted else ()
+    merges = logged_merges(session, state_of(source.info), records) if records else ()
+    return any(one.at > manifest.recovery_ns and not one.plain for one in merges)
 
 
 async def _inspect(target: Target, stream: str, options: BackupOptions, *, write: bool) -> Backup | None:
@@ -202,30 +212,40 @@ async def _inspect(target: Target, stream: str, options: BackupOptions, *, write
 async def _compared(
     session: Session, source: Source, before: Manifest, target: Target, options: BackupOptions
 ) -> Source:
-    """The stream, with warnings about consumers that went back since its backup `before`.
+    """The stream, with warnings about what it has lost since its backup `before`.
 
-    Raises BackupError if the new backup would replace messages that the stream no longer has.
+    Raises BackupError if the new backup would replace the only copy of lost messages.
     """
-    name = source.info.name
-    if await merged_since(session, before, source.info, target.log):
-        return dataclasses.replace(source, merged=True)  # the merge has said which consumers get messages again
-    if went_back(before, source.info):
-        if options.replaces and not options.force:
-            raise BackupError(
-                f"Stream {name} was rolled back or recreated: backup {target.path} contains messages up to sequence "
-                f"{before.state.last_seq} that the stream no longer has. The backup was kept. Restore it, or back up "
-                "to another directory. To overwrite it and accept the loss, set force.",
-                error="stream_went_back",
-            )
-        return source
-    state = source.info.state
-    if not state.messages or parse_ns(state.first_ts) > max(
-        parse_ns(before.state.last_ts or ZERO), parse_ns(before.finished_at)
+    info, name = source.info, source.info.name
+    # A continuous backup lists the logs only once, and most merges change the creation time.
+    records = target.log.read_if_listed() if before.created == info.created else target.log.read_if_possible()
+    guards = options.replaces and not options.force
+    verdict = await judge_live(
+        session, before, info, records, consumers=source.consumers, path=target.path, thorough=guards
+    )
+    if verdict.protects and guards:
+        what, has = "was rolled back or recreated", "no longer has"
+        if not verdict.is_certain:
+            what, has = "was recreated or restored", "may have lost"
+        raise BackupError(
+            f"Stream {name} {what}: backup {target.path} contains messages up to sequence {before.state.last_seq} "
+            f"that the stream {has}. The backup was kept. Restore it, or back up to another directory. To overwrite "
+            "it and accept the loss, set force.",
+            error="stream_went_back",
+        )
+    purged = (purge_note(name, verdict.lost),) if verdict.kind is Kind.PURGED and verdict.is_loss else ()
+    source = dataclasses.replace(
+        source, merged=verdict.merged, unproven=verdict.kind is Kind.UNKNOWN, notes=(*source.notes, *purged)
+    )
+    if verdict.merged or verdict.is_certain:
+        return source  # a merge has said which consumers get messages again
+    if not info.state.messages or parse_ns(info.state.first_ts) > max(
+        time_ns(before.state.last_ts), parse_ns(before.finished_at)
     ):
         return source  # it has no message that a consumer could get again
     back = consumers_back(before.consumers, source.consumers or ())
-    if back and logged_since(session, before, source.info, target.log):
-        return source  # a merge that kept the stream's creation time
+    if back and verdict.replaced and any(one.at > before.recovery_ns for one in records):
+        return source  # the restore has said so
     notes = [
         Note(
             "consumer_went_back",
@@ -287,6 +307,8 @@ def why_full(
         return "the previous backup may be missing messages"
     if source.merged:
         return "a backup was merged into the stream"
+    if source.unproven:
+        return "nothing proves that the stream continues its last backup"
     if manifest.with_consumers != (source.consumers is not None):
         return "the consumers option has changed since the previous backup"
     # An increment would list the lost time as restorable, but deletions and configuration changes have no timestamps.

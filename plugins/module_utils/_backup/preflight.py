@@ -44,7 +44,7 @@ class Source:
     """A stream to back up, as the server shows it. `consumers` is `None` if they are not backed up.
 
     `held`: the backup gets exactly these consumers and positions, however far they have come when it is taken.
-    `merged`: a merge has rewritten the stream since its earlier backup.
+    `merged`: a merge has rewritten the stream since its earlier backup. `unproven`: the verdict on it is unknown.
     """
 
     info: StreamInfo
@@ -53,6 +53,7 @@ class Source:
     notes: tuple[Note, ...] = ()
     held: bool = False
     merged: bool = False
+    unproven: bool = False
     #: See `fence_of`. `info` has the configuration without it.
     fence: str = ""
     #: The last recovery point of the earlier backup, if the stream is still as it was then.

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import dataclasses
 import datetime
@@ -17,12 +18,12 @@ from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.threads import Worker, entered, in_thread
 from .._base.times import SECOND, format_time, now
-from .._nats.errors import NatsError
-from .._nats.model import Listing, StreamInfo, StreamState
+from .._nats.listing import AT_ONCE
+from .._nats.model import Listing, StreamInfo
 from .._nats.session import Session
 from .._nats.unfinished import merging_set
-from .._repository.checks.compare import advised
-from .._repository.checks.recovery import Recovery
+from .._repository.checks.compare import advised, state_of
+from .._repository.errors import InvalidBackupError
 from .._repository.local import merge_log
 from .._repository.local.directory import Staging
 from .._repository.local.set_file import Member, SetFile, Timing, Vanished, is_complete, member_of
@@ -33,21 +34,29 @@ from .._repository.local.sets import (
     set_name,
 )
 from .._repository.local.stream_directory import directory_of
-from .._repository.local.vanished import loss_notes, vanished_streams
-from .._repository.manifest import load_manifest
+from .._repository.local.vanished import known_kind, loss_notes, unconfirmed, vanished_streams
+from .._repository.manifest import Manifest, load_manifest
 from .._repository.repository import Repository
 from .._repository.results import StreamResult
 from .._repository.writer import SetWriter
 from .._snapshot.states import time_ns, traits_of
+from .._snapshot.verdict import Evidence, Kind, Verdict, judge
 from .._store.place import StoreError
 from .account import AccountBackup, AccountOptions
-from .continuity import has_same_history, live_overlap, logged_merges, merged_since
+from .continuity import judge_live, live_overlap
 from .options import BackupOptions
 from .order import left_behind
 from .plan import AS_BEFORE, UNLIMITED
 
 # Until then, a continuous backup that does not run is taken to have an outage.
 _RETIRED_AFTER = 7 * 86400 * SECOND
+
+
+def may_have_lost(result: StreamResult) -> bool:
+    """Whether a stream has to be compared with its previous backup. An incremental backup rules out all but a purge."""
+    if result.new_messages is not None:
+        return any(note.kind == "stream_purged" for note in result.warnings)
+    return result.status != "unchanged"
 
 
 class SetBackup(AccountBackup):
@@ -173,9 +182,16 @@ class SetBackup(AccountBackup):
             return
         for info in listing.items:
             manifest = manifests.get(info.name)
-            if manifest and await has_same_history(self._session, manifest, info, self._log(info.name)):
+            if manifest and await self._has_same_history(manifest, info):
                 return
         raise claim.refusal
+
+    async def _has_same_history(self, manifest: Manifest, info: StreamInfo) -> bool:
+        """Whether a stream is the one of this backup, or can have been restored or merged from it."""
+        if not manifest.state.messages:  # no stream counts as rolled back from an empty backup
+            return manifest.created == info.created or 0 < manifest.state.last_seq <= info.last_seq
+        verdict = await judge_live(self._session, manifest, info, self._log(info.name).read_if_possible())
+        return verdict.same_start or not verdict.is_broken
 
     async def _hand_over(self, staged: str) -> None:
         try:
@@ -251,72 +267,72 @@ class SetBackup(AccountBackup):
         self.changed |= self._previous is None and useful
 
     async def _note_losses(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult]) -> list[Note]:
-        """Find the losses by the states of the streams. Then release each set whose messages the stream has."""
-        notes, listed = self._note_deleted(listing, results), self._listed(listing)
-        saved = {one.stream for one in results if one.status not in ("failed", "skipped")}
-        for name in self._vanished.keys() & listed.keys():
-            for one in self._vanished[name].sets:
-                with contextlib.suppress(NatsError):  # in doubt, the set stays protected
-                    if await self._may_release(name, one, saved=name in saved):
-                        self._recovered.add((name, one))
-        return self._note_deleted(listing, results) if self._recovered else notes
-
-    async def _may_release(self, stream: str, name: str, *, saved: bool) -> bool:
-        """`saved`: this run has backed up the stream. Until then, the set has the only backup of restored messages."""
-        path = directory_of(os.path.join(self._path, name), stream)
-        manifest = load_manifest(path)
-        if manifest is None:
-            return False
-        noted = self._previous.about.vanished.get(stream) if self._previous and self._previous.about else None
-        earlier = noted.sets if noted else ()
-        info = await self._session.run(lambda js: js.stream_info(stream))
-        recovery = Recovery(manifest, info, logged_merges(self._session, info, self._log(stream).read_if_possible()))
-        if name in earlier or recovery.was_partial:
-            find_overlap = live_overlap(self._session)
-            return saved and await in_thread(lambda _stop: recovery.is_complete(find_overlap))
-        # For a mirror or a sealed stream, the only repair is to replace what it had since the loss.
-        replaced = not traits_of(manifest.config).mergeable and any((stream, one) in self._recovered for one in earlier)
-        return replaced or await merged_since(self._session, manifest, info, self._log(stream))
-
-    def _listed(self, listing: Listing[StreamInfo]) -> dict[str, StreamInfo]:
-        existing = self._existing(listing)
-        return {info.name: info for info in listing.items if info.name in existing}
-
-    def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
         """Note streams that are gone or went back. Every run warns about them until somebody gives them up."""
-        existing = self._existing(listing)
-        kept_before = {name for name, member in self._before().items() if member.digest}
-        gone = sorted(kept_before - existing)
+        existing, previous = self._existing(listing), self._previous
+        kept = {name for name, member in self._before().items() if member.digest}
         self._require_streams(
-            existing, f"its latest backup set {self._repository.address_of(self._newest())}", len(gone)
+            existing, f"its latest backup set {self._repository.address_of(self._newest())}", len(kept - existing)
         )
-        self.changed |= bool(gone)
-        live: dict[str, StreamState | None] = dict.fromkeys(existing)
-        listed = self._listed(listing)
-        live.update({name: info.state for name, info in listed.items()})
-        # A stream that is as it was has not gone back. So its backup need not be read for that.
-        noted = self._previous.about.vanished if self._previous and self._previous.about else {}
-        live.update({one.stream: None for one in results if one.status == "unchanged" and one.stream not in noted})
-        # A stream can go back between the list and its transfer. Then the new backup shows it.
-        new = {one.stream: one.manifest for one in results if one.changed and one.manifest}
-        live.update({name: one.state for name, one in new.items()})
-        configs = {name: one.config for some in (listed, new) for name, one in some.items()}
-        given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
+        self.changed |= bool(kept - existing)
+        listed = {info.name: info for info in listing.items if info.name in existing}
+        by_name, noted = {one.stream: one for one in results}, unconfirmed(previous)
         logs = merge_log.MergeLogs(self._repository.merge_logs.records)  # a restore can have ended during this run
+        slots, verdicts = asyncio.Semaphore(AT_ONCE), dict[tuple[str, str], Verdict]()
 
-        def merges(name: str) -> merge_log.Merges:
-            return logged_merges(self._session, listed[name], logs.merges(name)) if name in listed else ()
+        async def compare(name: str) -> None:
+            result, gone = by_name.get(name), noted.get(name)
+            is_saved = result is not None and result.status not in ("failed", "skipped")
+            # A stream can go back between the list and its transfer. Then the new backup shows it.
+            now = result.manifest if result and result.changed and result.manifest else listed.get(name)
+            # Until the stream is backed up again, a protected set has the only backup of restored messages.
+            known = dict.fromkeys(gone.sets, known_kind(gone)) if gone and (is_saved or now is None) else {}
+            sets: dict[str, Kind | None] = {**known}
+            is_new = previous and name in kept and not (gone and previous.name in gone.sets)
+            if previous and is_new and (gone or result is None or may_have_lost(result)):
+                sets[previous.name] = None
+            for one, kind in sets.items():
+                # For a mirror or a sealed stream, the only repair is to replace what it had since the loss.
+                if now and kind is None and not traits_of(now.config).mergeable and self._is_recovered(name, known):
+                    continue
+                async with slots:
+                    verdict = await self._verdict(name, one, now, logs, kind, thorough=is_saved)
+                if verdict:
+                    verdicts[name, one] = verdict
+                    self._recovered.update([(name, one)] if kind and now and not verdict.is_loss else [])
 
-        sets = self._writer.sets()
-        self._vanished = vanished_streams(
-            sets, self._previous, live, given_up, self._recovered, configs, merges, self._moment
-        )
+        await asyncio.gather(*map(compare, sorted({*kept, *noted} - (existing - listed.keys()))))
+        given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
+        self._vanished = vanished_streams(self._writer.sets(), previous, existing, given_up, verdicts)
         self.advice = {
-            name: advised(listed[name].state, configs[name], several=bool(one.others))
+            name: advised(listed[name].state, listed[name].config, several=bool(one.others))
             for name, one in self.vanished.items()
             if name in listed
         }
         return loss_notes(self.vanished)
+
+    def _is_recovered(self, stream: str, sets: t.Iterable[str]) -> bool:
+        return any((stream, one) in self._recovered for one in sets)
+
+    async def _verdict(
+        self,
+        stream: str,
+        name: str,
+        now: StreamInfo | Manifest | None,
+        logs: merge_log.MergeLogs,
+        known: Kind | None,
+        *,
+        thorough: bool,
+    ) -> Verdict | None:
+        """Compare a stream with its backup in the set `name`; `None` if that is impossible."""
+        path = directory_of(os.path.join(self._path, name), stream)
+        with contextlib.suppress(InvalidBackupError):
+            if (manifest := load_manifest(path)) is None:
+                return None
+            if now is None:
+                return judge(state_of(manifest), None, Evidence(time_ns(self._moment)))
+            records = logs.merges(stream)
+            return await judge_live(self._session, manifest, now, records, known=known, path=path, thorough=thorough)
+        return None
 
     async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
         """Note in the newest set that its backups are still current."""

@@ -92,6 +92,7 @@ Notice = t.Literal[
     "result_not_saved",
     "slow_checksums",
     "source_may_skip",
+    "stream_purged",
 ]
 NOTICES: tuple[str, ...] = t.get_args(Notice)
 

@@ -85,12 +85,13 @@ def in_set(path: str) -> bool:
     return bool(_SET.fullmatch(os.path.basename(os.path.dirname(path))))
 
 
-def restore_from(backups: t.Mapping[str, str], into: str = "") -> list[str]:
+def restore_from(backups: t.Mapping[str, str], into: str = "", before: str = "") -> list[str]:
     """The commands that bring streams back: one for each set, or directory of backups, and value of on_conflict.
 
     `backups`: that value by the path of each backup. It is empty for a missing stream, which either command restores.
     If a stream has several, the newest comes first: each merge then puts its messages in front of the stream.
     `into`: the account of the streams, for backups outside of a set. Their directory can have any name.
+    `before`: the recovery point to restore instead of the set.
     """
     merging = {os.path.dirname(path) for path, how in backups.items() if how == "merge"}
     sets: dict[tuple[str, str], list[str]] = {}
@@ -106,7 +107,8 @@ def restore_from(backups: t.Mapping[str, str], into: str = "") -> list[str]:
             "restore_repository": repository,
             "restore_account": account,
             "restore_into": "" if name or into == account else into,
-            "restore_set": name,
+            "restore_set": "" if before else name,
+            "restore_before": before,
             "restore_streams": sorted(streams),
             "restore_on_conflict": how,
         }

@@ -29,6 +29,12 @@ def is_queue(config: t.Mapping[str, t.Any]) -> bool:
     return config.get("retention") in ("interest", "workqueue")
 
 
+def removes_messages(config: t.Mapping[str, t.Any]) -> bool:
+    """Whether messages go away by themselves, so that they cannot be counted."""
+    limits = ("max_msgs", "max_bytes", "max_age", "max_msgs_per_subject", "allow_rollup_hdrs", "allow_msg_ttl")
+    return is_queue(config) or any(int(config.get(name) or 0) > 0 for name in limits)
+
+
 class StreamState(dict[str, t.Any]):
     """The `state` of a stream. A missing number is 0, and a missing time is empty.
 

@@ -16,6 +16,7 @@ Json = dict[str, t.Any]
 _LOSSES = {
     "undone": " A later restore undid this.",
     "accepted": " The loss was accepted.",
+    "closed": " The live stream has these messages again, or the loss was accepted.",
     "gone": " No backup has messages that the stream would still keep.",
 }
 #: Streams with a lane of their own in the chart.

@@ -136,6 +136,7 @@ SET: s.Shape = s.record(
         "checked": s.moment_or_nothing,
         "account_name": s.text,
         "vanished": s.mapped(_VANISHED),
+        "vanished_causes": s.mapped(s.text),
         "replaces": _SET_NAME,
         "merging": s.listed(_SET_NAME),
         "consistent": s.flag,

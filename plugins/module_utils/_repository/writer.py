@@ -15,7 +15,7 @@ from .._base.notes import Note
 from .._nats.model import StreamInfo
 from .._snapshot.ranges import Ranges
 from .checks.backup import Backup
-from .checks.recovery import FindOverlap
+from .checks.evidence import FindOverlap
 from .local.set_file import SetFile, Vanished
 from .local.sets import BackupSet, newest
 from .manifest import FileDigest, Manifest

@@ -46,6 +46,13 @@ def time_to_live(block: bytes) -> int:
     return sum(int(float(number) * _UNITS[unit]) for number, unit in _DURATION.findall(text)) // _SECOND * _SECOND
 
 
+def is_marker(block: bytes) -> bool:
+    """Whether a message with these headers says that its key is gone: deleted, purged, or removed by a limit."""
+    return bool(block) and (
+        header(block, "KV-Operation") in ("DEL", "PURGE") or bool(header(block, "Nats-Marker-Reason"))
+    )
+
+
 def ended_schedule(block: bytes) -> str:
     """Return the subject of the schedule that this message ends, or an empty text."""
     return header(block, "Nats-Scheduler") if header(block, "Nats-Schedule-Next") == "purge" else ""

@@ -2,11 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""How far a stream is, or was, and whether it still has the messages that it had; pure.
-
-The first and the last sequence of a stream never go back, and a sequence keeps its time. Only a merge puts older
-messages before the first one.
-"""
+"""The state of a stream at one time, from a backup, a server or a saved cluster state. `verdict` compares two."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ import dataclasses
 import typing as t
 
 from .._base.times import parse_ns
-from .._nats.metadata import merged_at
+from .._nats.metadata import last_merge
 from .._nats.model import Json, StreamState, is_queue
 from .._nats.unfinished import being_restored
 from .removal import Rules
@@ -24,14 +20,14 @@ CLOCKS_NS = 2_000_000_000
 #: A message that nobody is interested in gets its time from a coarse clock, which is at most so far behind.
 COARSE_NS = 1_000_000_000
 Key = tuple[str, str]
-MISSING, RECREATED, BEHIND = "missing", "recreated", "behind"
 
 
 class Traits(t.NamedTuple):
     """What a configuration says about merges, restores and retention.
 
-    `merged`: the time of the last merge by an earlier release. `mergeable`: one is possible. `single`: the stream has
-    one replica. `restoring`: see `being_restored`. `rules`: `None` if the configuration is unknown.
+    `merged`: the time of the last merge by an earlier release, and `merged_until`: see `MergeNote.whole_ns`.
+    `mergeable`: a merge is possible. `single`: the stream has one replica. `restoring`: see `being_restored`.
+    `rules`: `None` if the configuration is unknown. `max_msg_size`: 0 without a limit.
     """
 
     merged: int = 0
@@ -40,13 +36,49 @@ class Traits(t.NamedTuple):
     single: bool = False
     restoring: str = ""
     rules: Rules | None = None
+    merged_until: int = 0
+    mirror: bool = False
+    max_msg_size: int = 0
 
 
 def traits_of(config: Json) -> Traits:
     """A mirror must have the sequences of its origin, and a sealed stream must not change."""
-    mergeable, single = not (config.get("mirror") or config.get("sealed")), config.get("num_replicas") == 1
-    rules = Rules.of(config) if config else None
-    return Traits(merged_at(config), mergeable, is_queue(config), single, being_restored(config), rules)
+    note, mirror = last_merge(config), bool(config.get("mirror"))
+    return Traits(
+        merged=note.time_ns,
+        mergeable=not (mirror or config.get("sealed")),
+        queue=is_queue(config),
+        single=config.get("num_replicas") == 1,
+        restoring=being_restored(config),
+        rules=Rules.of(config) if config else None,
+        merged_until=note.whole_ns,
+        mirror=mirror,
+        max_msg_size=max(0, int(config.get("max_msg_size") or 0)),
+    )
+
+
+class Durable(t.NamedTuple):
+    """A durable consumer. `created`: 0 if unknown. `reached`: the last stream sequence that it has passed."""
+
+    created: int
+    filters: object
+    deliveries: int
+    reached: int
+    pending: int
+    unacknowledged: int
+
+    @classmethod
+    def of(cls, info: t.Mapping[str, t.Any]) -> Durable:
+        """From the fields of a CONSUMER.INFO response."""
+        config, delivered = info.get("config") or {}, info.get("delivered") or {}
+        return cls(
+            time_ns(info.get("created")),
+            config.get("filter_subjects") or config.get("filter_subject"),
+            int(delivered.get("consumer_seq") or 0),
+            int(delivered.get("stream_seq") or 0),
+            int(info.get("num_pending") or 0),
+            int(info.get("num_ack_pending") or 0),
+        )
 
 
 @dataclasses.dataclass(frozen=True)
@@ -54,6 +86,8 @@ class State:
     """How far a stream is, or was. Times in nanoseconds since 1970, 0 where unknown.
 
     `consumers` maps the names of durable consumers to the stream sequence up to which all is acknowledged.
+    `durables` has their delivery counts; `None` if they are unknown. `subjects`: the number of distinct ones.
+    The stream still had this state at `seen_ns`, and it was read no later than `read_ns`.
     """
 
     account: str
@@ -67,6 +101,12 @@ class State:
     created: int = 0
     traits: Traits = Traits()  # noqa: RUF009  it cannot change
     bytes: int = 0
+    subjects: int = 0
+    durables: t.Mapping[str, Durable] | None = dataclasses.field(default=None, compare=False)
+    seen_ns: int = dataclasses.field(default=0, compare=False)
+    read_ns: int = dataclasses.field(default=0, compare=False)
+    #: The server's `max_payload`.
+    max_payload: int = dataclasses.field(default=0, compare=False)
 
     @property
     def key(self) -> Key:
@@ -75,6 +115,11 @@ class State:
     @property
     def label(self) -> str:
         return f"{self.account} > {self.stream}"
+
+    @property
+    def end_ns(self) -> int:
+        """No message is younger. Some servers forget the time of the last message with a purge."""
+        return self.last_ts or self.seen_ns
 
 
 def time_ns(text: t.Any) -> int:
@@ -106,90 +151,8 @@ def of_backup(
         time_ns(created),
         traits_of(config or {}),
         state.bytes,
+        state.num_subjects,
     )
-
-
-def is_merged(now: State, before: State) -> bool:
-    """Whether an earlier release has noted a merge into the stream since its state `before`."""
-    return now.traits.merged > before.traits.merged
-
-
-def gained_older(now: State, before: State, taken_ns: int) -> bool:
-    """Whether a stream has old messages that it lacked in its state `before`, and ends no earlier.
-
-    A merge does that. So does a rollback that new messages have covered up: only the messages tell these apart.
-    """
-    if not now.messages or now.last_seq < before.last_seq or 0 < now.last_ts < before.last_ts:
-        return False
-    if not before.messages:
-        return 0 < now.first_ts <= (before.last_ts or taken_ns)
-    if (now.first_seq, now.first_ts) == (before.first_seq, before.first_ts):
-        return now.messages - before.messages > now.last_seq - before.last_seq
-    return 0 < now.first_ts < before.first_ts
-
-
-def is_recreated(now: State, before: State) -> bool:
-    """Whether sequences that were in use hold other messages."""
-    if not now.messages or not before.last_seq or not now.first_ts:
-        return False
-    # A stream that comes back empty keeps the note of its merge. But its first message is then a younger one.
-    if is_merged(now, before) and now.first_ts <= ((before.messages and before.first_ts) or now.traits.merged):
-        return False
-    if now.first_seq < before.first_seq:
-        return True
-    if now.first_seq == before.first_seq and before.messages and before.first_ts:
-        return now.first_ts != before.first_ts
-    return now.first_seq <= before.last_seq and bool(before.last_ts) and now.first_ts > before.last_ts + CLOCKS_NS
-
-
-def discontinuity(now: State | None, before: State) -> str:
-    """MISSING, RECREATED or BEHIND if a stream does not continue its earlier state. That need not be a loss."""
-    if now is None:
-        return MISSING
-    if is_recreated(now, before):
-        return RECREATED
-    return BEHIND if now.last_seq < before.last_seq else ""
-
-
-def is_stale_replica(now: State, before: State) -> bool:
-    """Whether a replicated stream is an older copy of its earlier state. Its servers' meta group is then as old."""
-    older = 0 < (now.first_ts if now.messages else now.last_ts) <= before.last_ts
-    return older and not now.traits.single and now.created <= before.created and 0 < now.last_seq < before.last_seq
-
-
-def loss_since(now: State | None, before: State, at_ns: int) -> str:
-    """The `discontinuity`, unless all that it took would be gone anyway. Only this decides what is a loss.
-
-    A missing stream takes its configuration and consumers with it. The exception is an expiring cache in memory: any
-    restart can remove it, so its application creates it.
-    """
-    rules = before.traits.rules
-    cache = rules is not None and rules.in_memory and rules.max_age > 0 and not before.consumers
-    return discontinuity(now, before) if remaining(before, now, at_ns) or (now is None and not cache) else ""
-
-
-def remaining(before: State, now: State | None, at_ns: int) -> int:
-    """The most messages of an earlier state that retention would still keep at a server time (0 if unknown).
-
-    A limit counts only if both configurations have it: a deployment can raise it, and a client that recreates the
-    stream can get it wrong.
-    """
-    rules = [one.traits.rules for one in (before, now) if one and one.traits.rules]
-    if not (before.messages and before.last_ts and before.traits.rules):
-        return before.messages
-    # The header Nats-TTL can exempt a message from max_age. Nobody relies on that in memory.
-    if all(0 < one.max_age <= at_ns - before.last_ts and (one.in_memory or not one.ttl) for one in rules):
-        return 0
-    # A queue makes room again.
-    if now is None or now.traits.queue or not now.messages or now.first_ts <= before.last_ts:
-        return before.messages
-    return 0 if all(_is_full(now, one) for one in rules) else before.messages
-
-
-def _is_full(stream: State, rules: Rules) -> bool:
-    """Whether the stream's messages would have pushed out any older one."""
-    by_size = stream.first_seq > 1 and 0 < rules.max_bytes < stream.bytes + stream.bytes // stream.messages
-    return rules.drops_old and (by_size or 0 < rules.max_msgs <= stream.messages)
 
 
 def on_conflict_for(now: State, backup: State | None = None) -> str:

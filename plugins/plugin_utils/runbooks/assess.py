@@ -21,13 +21,14 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, finish, run
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import POSSIBLE_LOSSES
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import NO_OBJECT
 
 from . import site_status
 from .report import Draft, Json, ResultEntry, module_warnings, result_entry, sentence_of
-from .shared import cluster, comparison, given_up, loss, pods, routes, strays, verdict
+from .shared import cluster, comparison, given_up, loss, open_losses, pods, routes, strays, verdict
 from .shared.accounts import directory_ids, index_of, of_cluster
 from .shared.facts import BaseDecision, ClusterFacts
 from .shared.modules import BACKUP_INFO, BACKUP_REPORT, CLUSTER_INFO, Ask, checked, has_failed, ran
@@ -503,6 +504,8 @@ def conclude(facts: Facts) -> Draft:
         report["next"][:0] = strays.steps(cluster.get("stray_copies") or (), str(facts.get("saved_in")))
     report["streams"] = _streams(facts, cluster)
     report["details"] = {"findings": found, "status": decision["status"], "only_on_dead": cluster.get("only_on_dead")}
+    unproven = _unproven(facts, cluster)
+    report["details"]["unproven"] = list(unproven)
     counts = {word: sum(one["severity"] == word for one in found) for word in _NOUNS}
     if decision["status"] == "ok":
         ignored = _ignored(facts) & _with_streams(cluster)
@@ -516,7 +519,7 @@ def conclude(facts: Facts) -> Draft:
                 *skipped,
                 *_site_sentence(facts),
             ]
-        )
+        ) + open_losses.describe_unproven(unproven)
     else:
         first = found[0]
         numbers = " and ".join(count(number, _NOUNS[word]) for word, number in counts.items() if number)
@@ -533,6 +536,13 @@ def conclude(facts: Facts) -> Draft:
         report.update({"failure": report["sentence"], "acted": True})
     report["outcome"] = "nothing_to_do" if decision["status"] == "ok" else "done"
     return report
+
+
+def _unproven(facts: Facts, cluster: Picture) -> dict[str, str]:
+    """Why a loss cannot be ruled out, by the label of each such stream."""
+    ignored = _ignored(facts)
+    streams = (one for one in cluster.get("unproven") or () if one["account"] not in ignored)
+    return {f"{one['account']} > {one['stream']}": one["cause"] for one in streams}
 
 
 def _result(one: Finding) -> ResultEntry:
@@ -588,7 +598,13 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
             )
         elif known and one["remedy"]:
             commands += [*(before_backup if known == "backup" else ()), PLAYBOOK + known]
-    return list(dict.fromkeys([*commands, *site_status.next_for(found)]))
+    return list(dict.fromkeys([*commands, *site_status.next_for(found), *_acceptance(found)]))
+
+
+def _acceptance(found: t.Iterable[Finding]) -> list[str]:
+    """The step for losses that can be deliberate."""
+    labels = sorted({one["objects"][0] for one in found if one["id"] in POSSIBLE_LOSSES})
+    return [f"# To accept the loss instead: {run('assess', {'assess_given_up': labels})}"] if labels else []
 
 
 def _before_repair(facts: Facts, picture: Picture) -> list[str]:

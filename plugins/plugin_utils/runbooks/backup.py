@@ -11,6 +11,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import values
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
     count,
@@ -551,6 +552,15 @@ def _draft(facts: Facts) -> Draft:
         went_back = f"{listing(back)} lost messages"
         names = ", and ".join([*([vanished] if missing else []), *([went_back] if back else [])])
         report["sentence"] += f" {names}. Earlier backups with the missing data are kept."
+    return _with_purges(report, warnings, gone)
+
+
+def _with_purges(report: Draft, warnings: Warnings, protected: t.Container[str]) -> Draft:
+    """Name the streams that were purged since their previous backup."""
+    purged = (f"{one['account']} > {one['stream']}" for one in details(warnings) if one["code"] == "stream_purged")
+    if labels := sorted({one for one in purged if one not in protected}):
+        report["sentence"] += f" Messages were purged from {listing(labels, 4)}."
+        report["next"] = [*report.get("next", ()), commands.run("history", {})]
     return report
 
 

@@ -17,13 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import (
-    BEHIND,
-    State,
-    discontinuity,
-    loss_since,
-    remaining,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.verdict import Evidence, judge
 
 from .report import Draft, Json, Loss, Step, Warnings, result_entry, sentence_of
 from .shared import account_jwts, cluster, comparison, coverage, drafts, given_up, restoring, saved_state, verdict
@@ -517,12 +512,13 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
 
 def _lost_of(saved: State, backup: Backup | None, live: State | None, at_ns: int) -> list[Loss]:
     """The messages of a saved state that neither the backup nor the live stream has."""
-    kind, kept = loss_since(live, saved, at_ns), remaining(saved, live, at_ns)
-    if not kind:
+    found = judge(saved, live, Evidence(at_ns))
+    if not found.is_certain:
         return []
+    kept = found.retained
     entry: Loss = {"account": saved.account, "stream": saved.stream, "messages": kept}
     stored = state_of(backup) if backup else None
-    if live and kind == BEHIND and not (stored and discontinuity(live, stored)):
+    if live and found.behind and not found.reused and not (stored and judge(stored, live).is_broken):
         rest, since, where = live, None, "missing from the end of the live stream"
     elif backup and stored:
         rest, since, where = stored, backup.get("current_at") or backup.get("started_at"), "published after the backup"

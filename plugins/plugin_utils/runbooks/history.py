@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The runbook history: shows the recovery window and the timeline, and the command that plans the undo of each loss."""
+"""The runbook history: shows the recovery window and the timeline, and the command that plans the undo of each loss.
+
+The timeline ends at the newest backup. If the servers respond, the live streams add later losses and close undone ones.
+"""
 
 from __future__ import annotations
 
@@ -13,25 +16,38 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, moment
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CRITICAL
 from ansible_collections.natsops.jetstream.plugins.module_utils._render import timeline
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, module_warnings, sentence_of
-from .shared import verdict
+from .shared import accounts, comparison, open_losses, verdict
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, Ask, checked, has_failed
 from .shared.repository import store_options
-from .shared.results import Backups, Event
+from .shared.results import Backups, BackupSet, Event, Finding, Picture
 from .shared.runbook import Runbook
-from .shared.variables import BaseVariables
+from .shared.variables import BaseVariables, connection_of
 
 # An application that deletes messages routinely has a loss at every recovery point.
 _COMMANDS_PER_STREAM = 3
 _KEPT = ("timeline", "ambiguous_removals", "recovery_windows", "warning_details", "failed", "error", "msg")
+_ROW_EVENTS = {"stream_lost": "missing", "stream_behind": "rolled back", "loss_unproven": "unproven"}
+
+
+class Live(t.TypedDict):
+    """The live streams of an account, compared with its backups. `failure`: why they were not."""
+
+    findings: dict[str, list[Finding]]
+    unproven: dict[str, str]
+    newest_set: str
+    failure: str
 
 
 class Facts(BaseFacts, total=False):
     #: By account.
     histories: dict[str, Backups]
+    live: dict[str, Live]
 
 
 def look(ask: Ask, own: BaseVariables, facts: Facts) -> BaseDecision:
@@ -50,7 +66,69 @@ def look(ask: Ask, own: BaseVariables, facts: Facts) -> BaseDecision:
     for one in sets:
         found: Json = dict(ask(BACKUP_INFO, {"path": one["path"].rpartition("/")[0], **options}))
         facts["histories"][one["account"]] = t.cast("Backups", {name: found[name] for name in _KEPT if name in found})
+    facts["live"] = dict(_live(ask, own, [one for one in sets if not has_failed(facts["histories"][one["account"]])]))
     return {"plan": [], "confirmed": True}
+
+
+def _live(ask: Ask, own: BaseVariables, sets: t.Sequence[BackupSet]) -> t.Iterator[tuple[str, Live]]:
+    """With a system account, one comparison covers all accounts. Otherwise each has its own."""
+    if not sets:
+        return
+    compare, entries, found = open_losses.comparer(ask, own), own["accounts"], Picture()
+    if own["system"] or not entries:
+        found = compare(sets[0]["path"].rpartition("/")[0] if len(sets) == 1 else "", None, entries)
+    for one in sets:
+        # The accounts share their servers, so one that is down need not time out for each.
+        if entries and not own["system"] and found.get("error") != "connection_failed":
+            has_login = any(entry["name"] == one["account"] for entry in entries)
+            login = connection_of(entries, one["account"], {}) if has_login else None
+            found = compare(one["path"].rpartition("/")[0], login) if login else Picture()
+        yield one["account"], _of_account(found, one, own)
+
+
+def _of_account(found: Picture, newest: BackupSet, own: BaseVariables) -> Live:
+    index = accounts.of_cluster(found)
+    name, failure = index.of_stored(accounts.stored_id(newest)), sentence_of(found) if has_failed(found) else ""
+    if found.get("scope") != "cluster" and name not in map(index.of_id, index.names):
+        failure = failure or f"there is no login for account {newest['account']}"
+    unread = (one for one in found.get("warning_details") or () if (one["cause"], one["account"]) == ("timeline", name))
+    failure = failure or next((one["msg"] for one in unread), "")
+    findings = {} if failure else open_losses.of_streams(found, name, own)
+    causes = {one["stream"]: one["cause"] for one in found.get("unproven") or () if one["account"] == name}
+    selector = Selector(causes, own["streams"], own["exclude"])
+    unproven = {stream: cause for stream, cause in causes.items() if stream in selector}
+    return {"findings": findings, "unproven": unproven, "newest_set": newest["set"], "failure": failure}
+
+
+def _with_live(event: Event, live: Live) -> Event:
+    """Close a loss that the live stream no longer shows. Only a backup can tell that of a changed configuration."""
+    findings = live["findings"].get(event["stream"], ())
+    is_open = live["failure"] or any(one["id"] in open_losses.LOSSES or one["severity"] == CRITICAL for one in findings)
+    if event["loss"] != "open" or is_open or event["event"] in ("reconfigured", "consumer_deleted"):
+        return event
+    return {**event, "loss": "closed"}
+
+
+def _later_losses(live: Live, events: t.Iterable[Event]) -> list[Finding]:
+    """The findings about losses that the timeline of the account does not have."""
+    listed = {one["stream"] for one in events if one["loss"] == "open"}
+
+    def is_later(one: Finding) -> bool:
+        return not one.get("recovery_point") and one.get("backup", "").split("/")[-2:-1] in ([], [live["newest_set"]])
+
+    found = ((stream, one) for stream, own in live["findings"].items() for one in own)
+    return [one for stream, one in found if one["id"] in open_losses.LOSSES and (stream not in listed or is_later(one))]
+
+
+def _later_row(one: Finding) -> Json:
+    return {
+        "time": "since the last backup",
+        "object": one["objects"][0],
+        "event": _ROW_EVENTS.get(one["id"], one["id"].removeprefix("stream_")),
+        "recovery_point": one.get("recovery_point", ""),
+        "detail": one["detail"],
+        "open_loss": True,
+    }
 
 
 def _undo(losses: t.Sequence[Event]) -> list[str]:
@@ -86,13 +164,21 @@ def conclude(facts: Facts) -> Draft:
     report: Draft = {"verb": "history", "changed": False, "warnings": []}
     failed = {name: one for name, one in facts.get("histories", {}).items() if has_failed(one)}
     read = {name: one for name, one in facts.get("histories", {}).items() if name not in failed}
-    events = [event for one in read.values() for event in one["timeline"]]
+    live = {name: one for name, one in facts.get("live", {}).items() if name in read}
+    events = [_with_live(event, own) for name, own in live.items() for event in read[name]["timeline"]]
+    later = [finding for name, own in live.items() for finding in _later_losses(own, read[name]["timeline"])]
     ambiguous = [each for one in read.values() for each in one["ambiguous_removals"]]
     shown = [*(dict(one) for one in events if timeline.is_notable(dict(one))), *filter(None, map(_drop_row, ambiguous))]
     report["details"] = {
         "recovery_window": [timeline.window_row(each) for one in read.values() for each in one["recovery_windows"]],
-        "timeline": [timeline.event_row(one) for one in sorted(shown, key=lambda one: str(one["to"]))[::-1]],
+        "timeline": [
+            *map(_later_row, later),
+            *(timeline.event_row(one) for one in sorted(shown, key=lambda one: str(one["to"]))[::-1]),
+        ],
     }
+    unproven = {f"{name} > {stream}": why for name, own in live.items() for stream, why in own["unproven"].items()}
+    unproven.update({f"{one['account']} > {one['stream']}": one["cause"] for one in ambiguous})
+    report["details"]["unproven"] = list(unproven)
     report["evidence"] = [f"{one['account']} > {one['stream']}: {one['msg']}" for one in ambiguous]
     warnings = [warning for name, one in read.items() for warning in module_warnings(one, name)]
     # A pattern needs to match in only one account.
@@ -101,23 +187,32 @@ def conclude(facts: Facts) -> Draft:
         one for one in warnings if all(unmatched) or isinstance(one, str) or one["code"] != "option_unmatched"
     ]
     losses = [one for one in events if one["loss"] == "open"]
-    report["next"] = _undo(losses)
+    report["next"] = [*(f"{one} --check" for one in comparison.restores_for(later)), *_undo(losses)]
     if facts.get("failure") or failed:
         causes = listing((f"{name}: {sentence_of(one)}" for name, one in failed.items()), 3)
         return verdict.close({**report, "failure": facts.get("failure") or causes, "acted": bool(read)})
-    found = f"Found {count(sum(timeline.is_notable(dict(one)) for one in events), 'event')}"
-    report["outcome"], report["sentence"] = "done", f"{found} in {count(len(read), 'account')}, and no open loss."
-    if losses:
-        names = listing(dict.fromkeys(f"{one['account']} > {one['stream']}" for one in reversed(losses)), 4)
-        report["sentence"] = (
-            f"{found}, with {len(losses):,} open {'loss' if len(losses) == 1 else 'losses'} in {names}. To plan the "
-            "undo, run the command under next. Without --check, it executes that plan."
-        )
-    if ends := [each["newest"] for one in read.values() for each in one["recovery_windows"]]:
-        report["sentence"] += f" Events after {moment(min(ends))} may not be listed yet."
-    if unsure := list(dict.fromkeys(f"{one['account']} > {one['stream']}" for one in ambiguous)):
-        report["sentence"] += f" A purge can look like ordinary removal in {listing(unsure, 4)}."
-    return verdict.close(report)
+    labels = [*(one["objects"][0] for one in later), *(f"{one['account']} > {one['stream']}" for one in losses[::-1])]
+    notable = len(later) + sum(timeline.is_notable(dict(one)) for one in events)
+    unseen = {name: own["failure"] for name, own in live.items() if own["failure"]}
+    report["outcome"], report["sentence"] = "done", _summary(notable, len(read), labels, is_offline=bool(unseen))
+    report["sentence"] += open_losses.describe_unproven(unproven)
+    ends = [each["newest"] for name in unseen for each in read[name]["recovery_windows"]]
+    unchecked = [verdict.because(f"losses after {moment(min(ends))}", next(iter(unseen.values())))] if ends else []
+    others = (one for own in live.values() for findings in own["findings"].values() for one in findings)
+    return verdict.close(report, (one for one in others if one["id"] not in open_losses.LOSSES), unchecked=unchecked)
+
+
+def _summary(events: int, accounts_read: int, losses: t.Sequence[str], *, is_offline: bool) -> str:
+    """`losses`: the stream of each open one."""
+    found = f"Found {count(events, 'event')}"
+    if not losses:
+        ending = ". The backups show no loss." if is_offline else ", and no open loss."
+        return f"{found} in {count(accounts_read, 'account')}{ending}"
+    return (
+        f"{found}, with {len(losses):,} open {'loss' if len(losses) == 1 else 'losses'} in "
+        f"{listing(dict.fromkeys(losses), 4)}. To plan the undo, run the command under next. Without --check, it "
+        "executes that plan."
+    )
 
 
 RUNBOOK = Runbook(look, conclude, runs_in_check_mode=True)

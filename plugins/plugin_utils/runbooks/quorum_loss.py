@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import is_stale_replica
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.verdict import judge
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
 from .shared import capacity, cluster, comparison, drafts, expiry, fence, loss, pods, routes, saved_state, verdict
@@ -193,7 +193,7 @@ def _has_stale_survivors(facts: Facts, state: Picture) -> bool:
     live = {(one["account"], one["stream"]): one for one in facts["cluster"].get("streams") or ()}
     earlier = [(key, state_of(one)) for key, one in newest_backups(facts).items()]
     earlier += [(one.key, one) for one in map(of_entry, state.get("streams") or ())]
-    return any(is_stale_replica(of_entry(live[key]), one) for key, one in earlier if key in live)
+    return any(judge(one, of_entry(live[key])).stale_replica for key, one in earlier if key in live)
 
 
 def _saved_changes(facts: Facts, state: Picture) -> list[Step]:

@@ -11,20 +11,20 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.account_directories import Directories
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, Note, details
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_account_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_account_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.accounts import AccountIndex
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
 
-from .report import Draft, Json
-from .shared import drafts, given_up, restoring, saved_state, strays
+from .report import Draft, Json, sentence_of
+from .shared import comparison, drafts, given_up, open_losses, restoring, saved_state, strays, verdict
 from .shared.accounts import directories, directory_ids, layout
 from .shared.facts import Source
-from .shared.modules import INFO, Ask, ran
+from .shared.modules import INFO, Ask, has_failed, ran
 from .shared.repository import account_names, listed_name, sets_for_names, stored_backups
 from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, Row, SourceBackup
-from .shared.results import Backups
+from .shared.results import Backups, Finding
 from .shared.runbook import Runbook
 from .shared.variables import connection_of
 
@@ -52,6 +52,9 @@ class Facts(RestoreFacts, total=False):
     saved_in: str
     #: Warnings about changes since the backup.
     reverted: list[Detail]
+    #: The losses from before the newest set, and why that is unknown for some accounts.
+    earlier_losses: list[Finding]
+    unsearched: list[str]
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
@@ -77,7 +80,40 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     if unusable:
         text = f"Cannot check for configuration changes since the backup. {unusable}"
         facts["reverted"] = details([Note("not_compared", text, cause="saved_state")])
+    is_newest_in_place = not (restoring.is_explicit(facts) or own["stream_name"] or own["into"] or own["as_of"])
+    # A restore with work to do does not wait for this.
+    if is_newest_in_place and (own["check_mode"] or not decision["plan"]):
+        _add_earlier_losses(ask, own, facts)
     return decision
+
+
+def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts) -> None:
+    """Find the messages that the newest set cannot return, because it was taken after their loss."""
+    compare = open_losses.comparer(ask, own)
+    facts.update({"earlier_losses": [], "unsearched": []})
+    for source in (one["source"] for one in facts.get("previews", ())):
+        login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
+        found = compare(f"{own['repository']}/{account_directory_name(source['account'])}", login)
+        if has_failed(found):
+            facts["unsearched"].append(verdict.because(f"earlier losses of {source['into']}", sentence_of(found)))
+        for account in (found.get("account_ids") or {}).values():
+            facts["earlier_losses"] += [
+                one
+                for findings in open_losses.of_streams(found, account, own).values()
+                for one in findings
+                if one.get("recovery_point") or one.get("backup", "").split("/")[-2:-1] not in ([], [source["set"]])
+            ]
+
+
+def _with_earlier_losses(report: Draft, facts: Facts) -> Draft:
+    """Lead to the backups that have what the newest set lacks."""
+    if losses := facts.get("earlier_losses"):
+        names = listing(dict.fromkeys(one["objects"][0] for one in losses), 4)
+        text = f" The newest backup set was taken after messages were lost from {names}. To get them back, see next."
+        verdict.append(report, text)
+        report["warnings"] = [*report["warnings"], *map(verdict.as_warning, losses)]
+        report["next"] = [*report.get("next", ()), *(f"{one} --check" for one in comparison.restores_for(losses))]
+    return verdict.close(report, unchecked=facts.get("unsearched", ()))
 
 
 def _identify(ask: Ask, own: Variables, facts: Facts) -> None:
@@ -297,7 +333,7 @@ def conclude(facts: Facts) -> Draft:
         report["sentence"] += restoring.describe_merges(runs)
     if plan:
         report["sentence"] += restoring.describe_lacking(restoring.lacking(shown)) + restoring.describe_skipped(rows)
-    return restoring.close(report, facts, shown)
+    return restoring.close(_with_earlier_losses(report, facts), facts, shown)
 
 
 def _warn_of_new_ids(facts: Facts) -> list[str]:

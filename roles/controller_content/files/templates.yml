@@ -396,6 +396,8 @@ controller_templates:
     playbook: playbooks/history.yml
     execution_environment: NATS JetStream
     credentials:
+      - "{{ controller_content_credentials.account | default('NATS account') }}"
+      - "{{ controller_content_credentials.system | default('NATS system account') }}"
       - "{{ controller_content_credentials.repository | default('NATS backup repository') }}"
     ask_credential_on_launch: true
     ask_variables_on_launch: false
@@ -407,6 +409,7 @@ controller_templates:
       - NATS JetStream
     extra_vars:
       common_job: routine
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS history

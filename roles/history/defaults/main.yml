@@ -1,4 +1,6 @@
 ---
+history_system: "{{ jetstream_system | default({}) }}"
+history_accounts: "{{ jetstream_accounts | default([]) }}"
 history_path: ""
 history_repository: "{{ history_path or jetstream_repository | default('/var/backups/nats') }}"
 history_account: ""

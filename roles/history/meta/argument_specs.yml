@@ -4,8 +4,21 @@ argument_specs:
     short_description: Show the recovery window, and when streams were purged, deleted or changed
     description:
       - Lists the times that each account can be restored to, and what happened to its streams and durable consumers.
-      - For each loss, it prints the command that plans its undo. It changes nothing, and needs no server.
+      - For each loss, it prints the command that plans its undo. It changes nothing.
+      - It needs no server. If it can reach one, it also finds the losses since the newest backup.
     options:
+      history_system:
+        description:
+          - Module connection options with system account credentials.
+        type: raw
+        default: "{{ jetstream_system | default({}) }}"
+        version_added: 1.4.0
+      history_accounts:
+        description:
+          - JetStream accounts, each with C(name) and connection options. Needed to compare messages with the backups.
+        type: raw
+        default: "{{ jetstream_accounts | default([]) }}"
+        version_added: 1.4.0
       history_path:
         description:
           - >-

@@ -4,5 +4,7 @@
     name: natsops.jetstream.common
     tasks_from: runbook
     rolespec_validate: false
+  module_defaults:
+    group/natsops.jetstream.jetstream: "{{ history_system }}"
   vars:
     common_verb: history

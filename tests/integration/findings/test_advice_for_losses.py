@@ -106,6 +106,58 @@ def test_accepting_one_loss_after_the_other_changes_no_stream(server, books, evi
     assert (operator.findings(*LOSSES), contents(server)) == ([], new)
 
 
+POSSIBLE = {"PURGED": "stream_purged", "PART": "stream_incomplete", "DRAINED": "loss_unproven"}
+
+
+@pytest.mark.parametrize("step", ["restore", "accept"])
+@pytest.mark.parametrize("backs_up", [False, True], ids=["since the backup", "before it"])
+def test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted(server, books, backs_up, step):
+    for name in POSSIBLE:
+        create(server, name, b"old", 5, retention="workqueue" if name == "DRAINED" else "limits")
+    books.run("backup")
+    old, operator = contents(server), Operator(books)
+    oracle.ask(server, "STREAM.PURGE.PURGED")
+    rounds.delete(server, ["PART", "DRAINED"])
+    rounds.restore_account(server, books.repository / "APP", set="latest", streams=["PART"], since="4")
+    create(server, "DRAINED", b"new", 7, retention="workqueue")
+    rounds.create_consumers(server, "DRAINED", ["worker"])
+    rounds.take(server, "DRAINED", "worker", 7)
+    rounds.wait_messages(server, "DRAINED", 0)
+    if backs_up:
+        assert books.run("backup").code == 0
+    left = contents(server)
+    for _again in range(2):  # the first run saves the cluster state
+        found = operator.findings(*POSSIBLE.values(), *LOSSES)
+        wanted = {(f"APP > {name}", word, "warning") for name, word in POSSIBLE.items()}
+        assert {(*one["objects"], one["id"], one["severity"]) for one in found} == wanted
+    *restores, accept = operator.next
+    for command in restores if step == "restore" else commands(accept):
+        operator.run(command)
+    for _night in range(2):
+        assert (operator.findings(*POSSIBLE.values(), *LOSSES), contents(server)) == (
+            [],
+            old if step == "restore" else left,
+        )
+        assert not any(one["open_loss"] for one in books.run("history").report["details"]["timeline"])
+        assert books.run("backup").code == 0
+
+
+@pytest.mark.parametrize("backs_up", [False, True], ids=["without a backup", "with a backup"])
+def test_an_accepted_purge_does_not_cover_the_next_one(server, books, backs_up):
+    create(server, "S", b"old", 9)
+    books.run("backup")
+    old, operator = contents(server), Operator(books)
+    oracle.ask(server, "STREAM.PURGE.S", {"keep": 6})
+    (finding,) = operator.findings("stream_purged")
+    operator.run(commands(finding["remedy"])[-1])
+    oracle.ask(server, "STREAM.PURGE.S", {"keep": 3})
+    if backs_up:
+        books.run("backup")
+    assert [len(operator.findings("stream_purged")) for _again in range(2)] == [1, 1]
+    operator.run_next("restore")
+    assert (contents(server), operator.findings("stream_purged")) == (old, [])
+
+
 @pytest.mark.parametrize("point", ["fenced", "deleted"])
 def test_an_unfinished_restore(server, books, tmp_path, point):
     create(server, "S", b"old", 5)

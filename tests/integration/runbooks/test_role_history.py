@@ -130,3 +130,41 @@ def test_a_job_names_the_workflow(runbooks):
         r"workflow NATS restore with approval with Account: APP; Before: \S+Z; On conflict: merge; Streams: ORDERS",
         launch,
     )
+
+
+@pytest.mark.parametrize("backs_up", [False, True], ids=["since the backup", "before it"])
+@pytest.mark.parametrize("verb", ["history", "assess", "restore"])
+def test_each_entry_of_the_readme_leads_to_the_undo_of_a_purge(make_server, tmp_path, verb, backs_up):
+    server = make_server()
+    books = Runbooks(server, tmp_path, assess_sample_interval=0, backup_critical_warnings=["all"])
+    rounds.create_stream(server, "ORDERS")
+    rounds.publish(server, "ORDERS.x", *[b"old"] * 20)
+    books.run("backup")
+    old = oracle.dump(server, "ORDERS")
+    oracle.ask(server, "STREAM.PURGE.ORDERS")
+    rounds.publish(server, "ORDERS.x", b"new")
+    new = oracle.dump(server, "ORDERS")
+    if backs_up:
+        night = books.run("backup")
+        assert (night.code, night.report["next"]) == (0, ["ansible-playbook natsops.jetstream.history"]), night.output
+    asked = ("--check", "-e", "restore_on_conflict=merge") if verb == "restore" else ()
+    shown = books.run(verb, *asked)
+    assert (shown.code, oracle.dump(server, "ORDERS")) == (0, new), shown.output
+    plan = "ansible-playbook natsops.jetstream.restore -e restore_on_conflict=merge"
+    command = plan if shown.report["plan"] else shown.report["next"][0]
+    assert books.paste(command.removesuffix(" --check")).code == 0
+    assert oracle.dump(server, "ORDERS") == old + new
+    again = books.run(verb, *asked)
+    assert (again.report["next"], again.report["plan"]) == ([], []), again.output
+
+
+def test_without_a_server_it_gives_no_all_clear(make_server, tmp_path):
+    server = make_server()
+    books = Runbooks(server, tmp_path)
+    rounds.create_stream(server, "ORDERS")
+    books.run("backup")
+    server.stop()
+    shown = books.run("history")
+    assert shown.code == 0, shown.output
+    assert "Not checked: losses after" in shown.report["msg"]
+    assert "no open loss" not in shown.report["msg"]

@@ -125,7 +125,7 @@ TEMPLATES = (
         "NATS history",
         "history",
         "Show the recovery window, and when streams were lost or changed",
-        (REPOSITORY,),
+        ALL,
         timeout=HOUR,
     ),
     Template("NATS restore", "restore", "Restore streams", ALL, destructive=True, timeout=8 * HOUR),

@@ -14,6 +14,9 @@ consumer_moving:
   step-down: cluster/test_advice.py::test_an_older_server_leads_a_stream
 jetstream_disabled:
   df: cluster/test_full_disks.py::test_a_full_disk_that_nobody_knows_of
+loss_unproven:
+  accept_loss: findings/test_advice_for_losses.py::test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted
+  restore: findings/test_advice_for_losses.py::test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted
 member_dead:
   node_loss: runbooks/test_first_assess.py::test_next_leads_to_the_removal
 meta_quorum_lost:
@@ -57,6 +60,9 @@ stream_copy_ahead:
   jetstream_salvage: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
   nats stream edit: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
   restore: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
+stream_incomplete:
+  accept_loss: findings/test_advice_for_losses.py::test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted
+  restore: findings/test_advice_for_losses.py::test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted
 stream_left_over:
   jetstream_salvage: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
   restore: cluster/test_stray_copies.py::test_both_choices_for_a_stream_that_went_on
@@ -75,6 +81,9 @@ stream_not_mirrored:
   site_setup: findings/test_advice_for_sites.py::test_the_setup_repairs_the_mirrors
 stream_origin_unreachable:
   step-down: cluster/test_advice.py::test_a_mirror_that_does_not_reach_its_origin
+stream_purged:
+  accept_loss: findings/test_advice_for_losses.py::test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted
+  restore: findings/test_advice_for_losses.py::test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted
 stream_recreated:
   accept_loss: findings/test_advice_for_losses.py::test_accepting_one_loss_after_the_other_changes_no_stream
   restore: findings/test_advice_for_losses.py::test_a_restore_returns_the_old_messages_and_keeps_the_new

@@ -33,7 +33,8 @@ SOURCES = (
 )
 #: The ids that the source does not spell out where it builds the finding.
 COMPUTED = {
-    "worst.word": ["stream_lost", "stream_recreated", "stream_behind"],
+    "certain.id": ["stream_lost", "stream_recreated", "stream_behind"],
+    "possible.id": ["stream_purged", "stream_incomplete", "loss_unproven"],
     "f'mirror_{lag.state}'": [],  # see of_mirror_states
 }
 #: This function only quotes the remedy of writes_refused or jetstream_disabled, which is reported too.

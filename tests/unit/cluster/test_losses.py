@@ -9,13 +9,14 @@ import dataclasses
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings import losses
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import Finding
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import (
     Accepted,
     Earlier,
-    find_losses,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State, Traits, traits_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.verdict import Evidence, Kind
 
 from unit.mentions import Mentions
 
@@ -24,6 +25,10 @@ WAS = State("APP", "S", messages=50, first_seq=1, last_seq=50, first_ts=100 * SE
 BACKUP = Earlier(WAS, 1000.0, "/r/APP/20261127T000000Z/S")
 LATER = dataclasses.replace(WAS, messages=60, last_seq=60, last_ts=260 * SECOND)
 PICTURE = Earlier(LATER, 2000.0, proves=True)
+
+
+def find_losses(*sources, **options):
+    return losses.find_losses(*sources, **options).findings
 
 
 def now(**changes: Any) -> State:
@@ -141,8 +146,8 @@ def test_a_backup_that_was_taken_after_the_loss() -> None:
     other = now(messages=70, last_seq=70, first_ts=900 * SECOND, last_ts=950 * SECOND)
     late = Earlier(other, 3000.0, "/r/APP/20261128T000000Z/S")
 
-    def older(key: object, test: Any, since: float = 0.0) -> Earlier | None:
-        return next((one for one in (late, BACKUP) if since <= one.taken and test(one.state)), None)
+    def older(key: object, test: Any) -> Earlier | None:
+        return next((one for one in (late, BACKUP) if test(one.state)), None)
 
     (found,) = find_losses([other], [late], [PICTURE], older=older)
     assert (found.id, found.backup) == ("stream_recreated", BACKUP.path)
@@ -154,20 +159,49 @@ def test_a_backup_that_was_taken_after_the_loss() -> None:
 
 
 @pytest.mark.parametrize(
-    ("created", "taken", "word"), [(7, 0.0, "stream_behind"), (8, 0.0, ""), (0, 0.0, ""), (7, 2000.0, "")]
+    ("created", "word"), [(7, "stream_behind"), (8, "stream_incomplete"), (0, "stream_incomplete")]
 )
-def test_a_stream_was_backed_up_after_it_came_back_empty(created: int, taken: float, word: str) -> None:
-    """An older set of the same stream proves the loss, unless a later picture was compared with that set already."""
-    emptied = State("APP", "S", created=created)
+def test_a_loss_that_only_the_timeline_shows(created, word):
+    """It fails a repair only if the stream came back empty. A recreation can have been accepted long ago."""
+    emptied, at = State("APP", "S", created=created), "2026-11-27T00:00:00Z"
     newest = Earlier(emptied, 3000.0, "/r/APP/20261128T000000Z/S")
-    pictured = [Earlier(emptied, taken, proves=True)] if taken else []
+    before = Earlier(now(created=7), 1000.0, BACKUP.path, evidence=Evidence(known=Kind.RECREATED), recovery_point=at)
+    (found,) = find_losses([emptied], [newest, before], [])
+    assert (found.id, found.backup) == (word, BACKUP.path)
+    assert f"restore_before={at}" in found.remedy
 
-    def older(key: object, test: Any, since: float = 0.0) -> Earlier | None:
-        before = Earlier(now(created=7), BACKUP.taken, BACKUP.path)
-        return before if since <= before.taken and test(before.state) else None
 
-    found = find_losses([emptied], [newest], pictured, older=older)
-    assert [(one.id, one.backup) for one in found] == ([(word, BACKUP.path)] if word else [])
+PLAIN = traits_of({"name": "S"})
+PURGED = now(messages=10, first_seq=41, first_ts=190 * SECOND, traits=PLAIN)
+
+
+@pytest.mark.parametrize(
+    ("accepted", "is_quiet"),
+    [
+        (Accepted("APP", "S"), True),
+        (Accepted("APP", "S", purges=True), True),
+        (Accepted("APP", "S", until=1500.0, purges=True), True),
+        (Accepted("APP", "S", until=500.0, purges=True), False),
+        (Accepted("APP", "S", 50, until=1500.0), False),
+        (Accepted("APP", "S", until=1500.0, in_set=True, spared=BACKUP.path), False),
+    ],
+)
+def test_what_accepts_a_purge(accepted, is_quiet):
+    found = find_losses([PURGED], [dataclasses.replace(BACKUP, state=now(traits=PLAIN))], [], accepted=[accepted])
+    assert words(*found) == ([] if is_quiet else ["stream_purged"])
+
+
+def test_accepted_purges_cover_no_other_loss():
+    for until in (None, 1500.0):
+        assert words(*find_losses([], [BACKUP], [], accepted=[Accepted("APP", "S", None, until, True)])) == [
+            "stream_lost"
+        ]
+
+
+def test_a_backup_is_advised_although_the_saved_state_begins_later():
+    trimmed = Earlier(dataclasses.replace(LATER, messages=20, first_seq=41, first_ts=180 * SECOND), 2000.0, proves=True)
+    (found,) = find_losses([], [BACKUP], [trimmed])
+    assert found.backup == BACKUP.path
 
 
 def test_consumers() -> None:
@@ -207,7 +241,7 @@ def test_retention_excuses_a_loss_only_if_it_is_certain(then, later, lost):
 def test_older_evidence_does_not_count_once_a_backup_shows_the_queue_drained():
     busy, drained = Earlier(now(created=7), 500.0, BACKUP.path), Earlier(DRAINED, 1000.0, BACKUP.path)
 
-    def older(_key, test, _since=0.0):
+    def older(_key, test):
         return next((one for one in (drained, busy) if test(one.state)), None)
 
     saved = Earlier(busy.state, 400.0, proves=True)

@@ -20,7 +20,7 @@ LISTED = yaml.safe_load(Path(__file__).with_name("words.yml").read_text(encoding
 FINDINGS, ERRORS = LISTED["findings"], LISTED["errors"]
 INTEGRATION = checkout.ROOT / "tests" / "integration"
 _MODULES = "cluster_info leader_stepdown meta_rescue peer_evacuate peer_remove"
-_SHARED = "cluster inventory membership place_streams strays"
+_SHARED = "cluster inventory losses membership place_streams strays"
 FILES = [
     *MODULE_UTILS.glob("_cluster/**/*.py"),
     *(MODULE_UTILS / "_ansible" / f"{name}.py" for name in _MODULES.split()),
@@ -32,10 +32,10 @@ each live server there, as tests/integration/findings/test_words_through_each.py
 
 
 def finding_words(source: str) -> set[str]:
-    """The ids of findings: what `Finding` and `_Loss` are called with; `{kind}` is a stream or a consumer."""
+    """The ids of findings: what `Finding` and `_Named` are called with; `{kind}` is a stream or a consumer."""
     found: set[str] = set()
     for node in ast.walk(ast.parse(source)):
-        if isinstance(node, ast.Call) and ast.unparse(node.func) in ("Finding", "_Loss"):
+        if isinstance(node, ast.Call) and ast.unparse(node.func) in ("Finding", "_Named"):
             first = node.args[0]
             if isinstance(first, ast.JoinedStr):
                 end = "".join(str(part.value) for part in first.values if isinstance(part, ast.Constant))
@@ -43,7 +43,9 @@ def finding_words(source: str) -> set[str]:
             else:
                 words = set(texts(first))
                 # What a loss is called is passed on from where it was found.
-                assert words or ast.unparse(first) == "worst.word", f"cannot tell the word: {ast.unparse(node)}"
+                assert words or ast.unparse(first) in ("certain.id", "possible.id"), (
+                    f"cannot tell the word: {ast.unparse(node)}"
+                )
                 found |= words
     return found
 

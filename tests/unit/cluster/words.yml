@@ -22,6 +22,7 @@ findings:
   duplicate_server_name: test_twin_names.py::test_a_name_that_two_servers_bear
   jetstream_disabled: test_cluster_shapes.py::test_a_server_that_runs_without_jetstream
   line_with_data_loss_bugs: test_cluster_shapes.py::test_an_older_meta_leader_among_newer_servers
+  loss_unproven: test_advice_for_losses.py::test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted
   many_ha_assets: test_words_rare.py::test_more_groups_than_one_server_should_have
   member_dead: test_words_through_each.py::test_one_of_three_is_dead
   membership_change_pending: test_words_rare.py::test_a_server_joins_while_the_quorum_is_lost
@@ -44,6 +45,7 @@ findings:
   stream_copies_differ: test_diverged_copies.py::test_a_copy_with_a_hole_is_found_and_healed
   stream_copy_ahead: test_stray_copies.py::test_an_empty_leader
   stream_ghost_peer: test_words_cut_groups.py::test_a_server_that_missed_a_change
+  stream_incomplete: test_advice_for_losses.py::test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted
   stream_left_over: test_stray_copies.py::test_a_stream_that_the_cluster_does_not_know
   stream_lost: test_losses.py::test_a_disk_that_came_back_empty
   stream_missing: test_words_through_each.py::test_one_of_three_is_dead
@@ -53,6 +55,7 @@ findings:
   stream_no_leader: test_words_through_each.py::test_until_a_leader_is_elected
   stream_only_on_dead_server: test_words_through_each.py::test_one_of_three_is_dead
   stream_origin_unreachable: test_stalled_sourcing.py::test_unreachable_origins
+  stream_purged: test_advice_for_losses.py::test_a_possible_loss_is_a_warning_until_it_is_undone_or_accepted
   stream_quorum_at_edge: test_words_through_each.py::test_one_of_three_is_dead
   stream_quorum_lost: test_words_through_each.py::test_three_of_five_are_dead
   stream_recreated: test_losses.py::test_a_disk_that_came_back_empty

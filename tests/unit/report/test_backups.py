@@ -500,6 +500,7 @@ def repository(*streams: dict[str, Any], **answers: Any) -> Host:
     """A repository with a backup of ORDERS. `streams`: what a restore would do."""
     found = {"find": {"files": [{"path": "/r/APP", "mtime": 0}]}, "backup_info": listing(stored())}
     found["runbook_accounts"] = {"logins": {"APP": {"id": "", "directory": "APP", "problem": ""}}}
+    found["cluster_info"] = {"findings": [], "account_ids": {"APP": "APP"}}
     return Host(**{**found, "account_restore": {"streams": list(streams)}, **answers})
 
 

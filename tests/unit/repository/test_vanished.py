@@ -5,9 +5,11 @@
 
 from __future__ import annotations
 
+import time
 from pathlib import Path
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import format_time
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import InvalidBackupError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import (
     Member,
@@ -23,11 +25,13 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
     vanished_streams,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.verdict import Kind, Verdict
 
 from unit.mentions import Mentions
 
 ONE, TWO = "20261120T020000Z", "20261121T020000Z"
 AT = "2026-11-20T02:10:00.000000Z"
+BACK, PURGE = Verdict(Kind.CONTINUED), Verdict(Kind.PURGED, 5, 5, is_loss=True)
 
 
 def a_set(name: str, streams: dict[str, Member], vanished: dict[str, Vanished] | None = None) -> BackupSet:
@@ -37,20 +41,20 @@ def a_set(name: str, streams: dict[str, Member], vanished: dict[str, Vanished] |
 def test_a_note_stays_until_it_is_given_up_and_its_set_is_gone() -> None:
     both = {"A": Member("current", "d"), "B": Member("current", "d"), "NEVER": Member("failed")}
     first = a_set(ONE, both)
-    noted = vanished_streams([first], first, {"A": {}}, ())
+    noted = vanished_streams([first], first, {"A"}, (), {})
     assert {name: (one.set, one.given_up) for name, one in noted.items()} == {"B": (ONE, "")}
     second = a_set(TWO, {"A": both["A"]}, noted)
-    assert vanished_streams([first, second], second, {"A": {}}, ("X*",)) == noted
-    given_up = vanished_streams([first, second], second, {"A": {}}, ("B*",))
+    assert vanished_streams([first, second], second, {"A"}, ("X*",), {}) == noted
+    given_up = vanished_streams([first, second], second, {"A"}, ("B*",), {})
     assert given_up["B"].given_up
     third = a_set(TWO, {"A": both["A"]}, given_up)
-    assert vanished_streams([first, third], third, {"A": {}}, ()) == given_up
-    assert vanished_streams([third], third, {"A": {}}, ()) == {}
+    assert vanished_streams([first, third], third, {"A"}, (), {}) == given_up
+    assert vanished_streams([third], third, {"A"}, (), {}) == {}
 
 
 def test_the_file_keeps_the_notes(tmp_path: Path) -> None:
     place = str(tmp_path / TWO)
-    noted = {"B": Vanished(ONE, AT), "C": Vanished(ONE, AT, AT, True, (TWO,))}
+    noted = {"B": Vanished(ONE, AT), "C": Vanished(ONE, AT, AT, True, (TWO,), "unknown")}
     store(place, SetFile("APP", AT, True, {}, vanished=noted))
     found = load(place)
     assert found is not None
@@ -65,18 +69,18 @@ def test_the_file_keeps_the_notes(tmp_path: Path) -> None:
 def test_a_second_loss_keeps_a_second_set(digest: str, others: tuple[str, ...]) -> None:
     first = a_set(ONE, {"A": Member("current", "d")})
     second = a_set(TWO, {"A": Member("current", digest)}, {"A": Vanished(ONE, AT, exists=True)})
-    assert vanished_streams([first, second], second, {}, ()) == {"A": Vanished(ONE, AT, others=others)}
+    assert vanished_streams([first, second], second, (), (), {}) == {"A": Vanished(ONE, AT, others=others)}
 
 
 def test_a_stream_that_has_its_messages_again_is_no_loss() -> None:
     first, second = a_set(ONE, {"A": Member("current", "d")}), a_set(TWO, {}, {"A": Vanished(ONE, AT)})
-    assert vanished_streams([first, second], second, {"A": {}}, (), recovered={("A", ONE)}) == {}
+    assert vanished_streams([first, second], second, {"A"}, (), {("A", ONE): BACK}) == {}
 
 
 def test_each_protected_set_is_released_separately() -> None:
     sets = [a_set(ONE, {"A": Member("current", "d")}), a_set(TWO, {}, {"A": Vanished(ONE, AT, others=(TWO,))})]
     for released, left in ((ONE, TWO), (TWO, ONE)):
-        assert vanished_streams(sets, sets[1], {"A": {}}, (), recovered={("A", released)})["A"].sets == (left,)
+        assert vanished_streams(sets, sets[1], {"A"}, (), {("A", released): BACK})["A"].sets == (left,)
 
 
 def test_warnings_name_the_sets_with_the_lost_messages() -> None:
@@ -88,3 +92,18 @@ def test_warnings_name_the_sets_with_the_lost_messages() -> None:
     assert lacking(a_set(TWO, {}, noted), Selector(noted, ["*"], ["GONE"])) == [
         Mentions(TWO, "missing messages", "BACK", ONE)
     ]
+
+
+@pytest.mark.parametrize(("days", "cause", "is_kept"), [(29, "purged", True), (31, "purged", False), (1, "", False)])
+def test_a_purge_protects_no_set_for_good(days, cause, is_kept):
+    gone = Vanished(ONE, format_time(time.time_ns() - days * 86400 * 10**9), exists=True, cause=cause)
+    sets = [a_set(ONE, {"A": Member("current", "d")}), a_set(TWO, {"A": Member("current", "e")}, {"A": gone})]
+    assert vanished_streams(sets, sets[1], {"A"}, (), {("A", ONE): PURGE}) == ({"A": gone} if is_kept else {})
+    assert vanished_streams(sets[:1], sets[0], {"A"}, (), {("A", ONE): PURGE}) == {}
+
+
+def test_an_accepted_loss_moves_to_the_older_sets_with_the_stream():
+    three, accepted = "20261122T020000Z", Vanished(TWO, AT, AT)
+    last = a_set(three, {}, {"A": accepted, "B": accepted})
+    found = vanished_streams([a_set(ONE, {"A": Member("current", "d")}), last], last, (), (), {})
+    assert found == {"A": Vanished(ONE, AT, AT)}

@@ -12,6 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.compare import (
     HELD,
     MARKER,
+    by_states,
     recovery_unfinished,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import ConsumerRecord, Manifest
@@ -46,6 +47,10 @@ def live(last_seq: int, created: str = BORN, **config: Any) -> StreamInfo:
     return StreamInfo({"name": "ONE", "subjects": ["one.>"], **config}, StreamState({"last_seq": last_seq}), created)
 
 
+def status(backup, info):
+    return recreated.status_of(by_states(backup, info), backup, info, has_merges=False)
+
+
 @pytest.mark.parametrize(
     ("info", "verdict"),
     [
@@ -55,15 +60,14 @@ def live(last_seq: int, created: str = BORN, **config: Any) -> StreamInfo:
         (live(25), recreated.INTACT),
         (live(0, "2026-11-22T10:15:00.123456788Z"), recreated.OTHER),
         (live(0, ""), recreated.OTHER),
-        (None, recreated.ABSENT),
     ],
 )
-def test_only_the_same_birth_and_no_message_prove_it(info: StreamInfo | None, verdict: str) -> None:
-    assert recreated.compare_with_backup(manifest(), info) == verdict
+def test_only_the_same_birth_and_no_message_prove_it(info: StreamInfo, verdict: str) -> None:
+    assert status(manifest(), info) == verdict
 
 
 def test_an_empty_backup_proves_nothing() -> None:
-    assert recreated.compare_with_backup(manifest(0), live(0)) == recreated.INTACT
+    assert status(manifest(0), live(0)) == recreated.INTACT
 
 
 def test_a_time_zone_is_no_difference() -> None:

@@ -48,7 +48,6 @@ from ..._repository.checks.files import find_data, read_backup_json
 from ..._repository.errors import InvalidBackupError, PathError
 from ..._repository.local import merge_log
 from ..._repository.local.directory import looks_like_backup, normal_path, os_errors
-from ..._repository.local.merge_log import Merges
 from ..._repository.local.sets import LATEST, BackupSet, sets_of
 from ..._repository.manifest import Manifest, load_manifest
 from ..._snapshot.states import Key, State, of_backup
@@ -90,6 +89,14 @@ async def account_api(name: str, options: Options) -> t.AsyncIterator[JetStream]
     """The JetStream API of an entry in `accounts`. Raises OptionsError if the credentials belong to another account."""
     async with _login(name, options) as (api, _account_id):
         yield api
+
+
+@contextlib.asynccontextmanager
+async def started_api(name: str, options: Options) -> t.AsyncIterator[tuple[JetStream, str]]:
+    """The same after its first request, so that it can get messages, and with the ID of the account."""
+    async with _login(name, options) as (api, account_id):
+        await api.start()
+        yield api, account_id
 
 
 @contextlib.asynccontextmanager
@@ -347,14 +354,14 @@ def _places(path: str, account: str, depth: int) -> t.Iterator[tuple[str, str]]:
             yield from _places(directory, account, depth - 1)
 
 
-def _known(path: str, account: str, merges: Merges | None = None) -> tuple[KnownBackup | None, str]:
+def _known(path: str, account: str) -> tuple[KnownBackup | None, str]:
     """What the backup in a directory shows, or the reason why it cannot be used."""
     try:
         manifest = load_manifest(path)
     except InvalidBackupError as exc:
         return None, exc.message
     if manifest is not None:
-        return of_manifest(manifest, path, account, merges), ""
+        return of_manifest(manifest, path, account), ""
     content, problems = read_backup_json(path)
     config, state = content.get("config") or {}, StreamState(content.get("state") or {})
     stream = str(config.get("name") or "")
@@ -368,12 +375,11 @@ def _known(path: str, account: str, merges: Merges | None = None) -> tuple[Known
     return KnownBackup(account, stream, path, taken, replicas, last_seq, state=was), ""
 
 
-def of_manifest(manifest: Manifest, path: str, directory: str, merges: Merges | None = None) -> KnownBackup:
-    """What a manifest shows. `directory`: its account's. `merges`: given for the backup of lost messages."""
+def of_manifest(manifest: Manifest, path: str, directory: str) -> KnownBackup:
+    """What a manifest shows. `directory`: its account's."""
     account, stream = manifest.account or directory, manifest.stream
     state = state_of(manifest, account)
     consumers = {one.name: int(one.delivered.get("stream_seq") or 0) for one in manifest.consumers}
-    later = {one.backup for one in merges or () if one.at > parse_ns(manifest.started_at)}
     return KnownBackup(
         account,
         stream,
@@ -384,8 +390,8 @@ def of_manifest(manifest: Manifest, path: str, directory: str, merges: Merges | 
         consumers,
         frozenset(consumers.keys() - state.consumers.keys()),
         state,
-        protected=merges is not None and not any(one.completes(manifest) for one in merges),
-        bypassed=bool(later) and merge_log.backup_id(manifest) not in later,
+        merge_log.backup_id(manifest),
+        merge_log.place_in(manifest),
         directory=directory,
     )
 
@@ -405,13 +411,13 @@ class History:
     def lost(self, name: str, stream: str) -> KnownBackup | None:
         """The backup of lost messages in the set `name`."""
         directory = os.path.join(os.path.dirname(self.sets[0].path), name, stream)
-        one, why = _known(directory, self.name, self.logs.merges(stream))
+        one, why = _known(directory, self.name)
         self.warnings += _unusable(directory, why)
         return one
 
-    def backups(self, stream: str, since: float) -> t.Iterator[KnownBackup]:
-        """The readable backups of a stream since a time, the newest first."""
-        for path in (os.path.join(one, stream) for one in _different_backups(self, since).get(stream, ())):
+    def backups(self, stream: str) -> t.Iterator[KnownBackup]:
+        """The readable backups of a stream, the newest first."""
+        for path in (os.path.join(one, stream) for one in _different_backups(self).get(stream, ())):
             with contextlib.suppress(InvalidBackupError):
                 if manifest := load_manifest(path):
                     yield of_manifest(manifest, path, self.name)
@@ -447,24 +453,8 @@ def superseded_at(found: t.Sequence[History]) -> t.Callable[[KnownBackup], float
     return lambda backup: ends.get(os.path.dirname(os.path.dirname(backup.path)), math.inf)
 
 
-def vanished(found: t.Iterable[History], accounts: AccountIndex) -> tuple[list[KnownBackup], list[Accepted]]:
-    """The last backups of the streams that the newest sets list as vanished, and the accepted losses."""
-    known: list[KnownBackup] = []
-    given_up: list[Accepted] = []
-    for history in found:
-        if not history.sets or (about := history.sets[-1].about) is None:
-            continue
-        for stream, gone in about.vanished.items():
-            if gone.given_up:
-                account = accounts.of_stored(about.account or history.name)
-                given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
-            else:
-                known += filter(None, (history.lost(name, stream) for name in gone.sets))
-    return [one.renamed(accounts) for one in known], given_up
-
-
 def older_backups(found: t.Sequence[History], accounts: AccountIndex) -> Older:
-    """Returns a search for the newest backup of a stream that passes a test, in all sets since a time.
+    """Returns a search for the newest backup of a stream that passes a test, in all sets.
 
     A backup may be newer than the loss of its stream. Then only an older set has the messages.
     """
@@ -473,12 +463,12 @@ def older_backups(found: t.Sequence[History], accounts: AccountIndex) -> Older:
         for history in sorted(found, key=lambda one: -one.sets[-1].finished_ns if one.sets else 0)
     }
 
-    def older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None:
+    def older(key: Key, test: t.Callable[[State], bool]) -> Earlier | None:
         account, stream = key
         for history, own in owners.items():
             if "" not in own and account not in own:
                 continue
-            for known in history.backups(stream, since):
+            for known in history.backups(stream):
                 if account != accounts.of_stored(known.account):
                     break
                 earlier = dataclasses.replace(known, account=account).earlier()
@@ -491,11 +481,11 @@ def older_backups(found: t.Sequence[History], accounts: AccountIndex) -> Older:
 
 # The searches come account by account.
 @functools.lru_cache(maxsize=4)
-def _different_backups(history: History, since: float) -> dict[str, list[str]]:
+def _different_backups(history: History) -> dict[str, list[str]]:
     """For each stream the paths of the sets with its backups, the newest first. A shared backup counts once."""
     found: dict[str, list[str]] = {}
     digests: dict[str, str] = {}
-    for one in (one for one in reversed(history.sets) if one.finished_ns >= since * 1e9):
+    for one in reversed(history.sets):
         for stream, member in one.streams.items():
             if member.digest and member.digest != digests.get(stream):
                 digests[stream] = member.digest

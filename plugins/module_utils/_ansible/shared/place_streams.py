@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Backups at a place in an object store show which streams there were. Only manifests are read, not the data."""
+"""Backups at a place in an object store show which streams there were."""
 
 from __future__ import annotations
 
@@ -12,10 +12,15 @@ from ..._base.notes import Note
 from ..._base.paths import account_of
 from ..._base.times import parse_ns
 from ..._cluster.picture.inventory import KnownBackup
+from ..._repository.checks.reader import Opener, Query
 from ..._repository.errors import BackupError
-from ..._repository.local.merge_log import MergeLogs, Merges
+from ..._repository.local.directory import STREAM_FILES
+from ..._repository.local.merge_log import MergeLogs
+from ..._repository.remote.check import StoreReader
 from ..._repository.remote.layout import SetHead, read_set
+from ..._repository.remote.outline import scratch_files
 from ..._repository.remote.records import PublicRecords
+from ..._repository.remote.repository import StoreRepository
 from ..._repository.remote.sets import Source
 from ..._store.place import StoreError
 from ..._store.store import Store
@@ -50,7 +55,7 @@ class StoredHistory(History):
         store, directory = self._store, self._directory
         return Source(store, directory, read_set(store, directory, name), self._identities)
 
-    def _backup(self, name: str, stream: str, merges: Merges | None = None) -> KnownBackup | None:
+    def _backup(self, name: str, stream: str) -> KnownBackup | None:
         path = f"{self._store.place}/{self._directory}/{name}"
         if name not in self._manifests:
             try:
@@ -60,14 +65,25 @@ class StoredHistory(History):
                 text = f"place: {path} cannot be used: {exc}"
                 self.warnings.append(Note("repository_damaged", text, cause="set_unusable"))
         manifest = self._manifests[name].get(stream)
-        return of_manifest(manifest, f"{path}/{stream}", self.name, merges) if manifest else None
+        return of_manifest(manifest, f"{path}/{stream}", self.name) if manifest else None
 
     def finished(self) -> list[int]:
         return [parse_ns(one.finished_at) for one in self._heads]
 
     def lost(self, name: str, stream: str) -> KnownBackup | None:
-        return self._backup(name, stream, self.logs.merges(stream))
+        return self._backup(name, stream)
 
-    def backups(self, stream: str, since: float) -> t.Iterator[KnownBackup]:
-        later = (one.name for one in reversed(self._heads) if one.timing.on_server(one.finished_at) >= since * 1e9)
-        return filter(None, (self._backup(name, stream) for name in later))
+    def openers(self) -> list[Opener]:
+        """Its recovery points, for a timeline."""
+        reader = StoreReader(
+            StoreRepository(self._store, self._directory, lambda: self._identities), Query(), self._heads
+        )
+        reader.warnings = self.warnings
+        return reader.openers()
+
+    def files(self, backup: KnownBackup) -> t.ContextManager[str]:
+        """Yield a temporary directory with the files of one of its backups."""
+        return scratch_files(self._open(backup.path.split("/")[-2]), backup.stream, STREAM_FILES)
+
+    def backups(self, stream: str) -> t.Iterator[KnownBackup]:
+        return filter(None, (self._backup(one.name, stream) for one in reversed(self._heads)))

@@ -29,11 +29,11 @@ from ..._repository.repository import Repository
 from ..._repository.results import StreamResult
 from ..._repository.writer import SetWriter
 from ..account import AccountOptions
-from ..continuity import is_earlier_state, merged_since
+from ..continuity import judge_live
 from ..options import BackupOptions
 from ..order import Positions
 from ..plan import ends_chain
-from ..sets import SetBackup
+from ..sets import SetBackup, may_have_lost
 from ..slots import Slots
 from ..tail.pool import ReaderPool
 from .tracks import CONSUMERS_EVERY, Known, first_look
@@ -197,12 +197,13 @@ class Interval(SetBackup):
         for info in listing.items:
             marked = MARKER in (info.config.get("metadata") or {})
             restoring |= marked
-            if info.name in held and self._selected(info.name) and known.track(info.name).went_back(info):
+            if info.name in held and self._selected(info.name) and known.track(info.name).is_doubtful(info):
                 manifest = t.cast("Manifest", known.track(info.name).manifest)
-                if await merged_since(self._session, manifest, info, self._log(info.name)):
+                verdict = await judge_live(self._session, manifest, info, self._log(info.name).read_if_possible())
+                if not verdict.is_certain:
                     continue
                 found[info.name] = WENT_BACK
-                if not marked and is_earlier_state(manifest, info):
+                if not marked and verdict.same_start:
                     settled.add(info.name)
         moment = time.monotonic()
         # While a restore is running, nobody has decided that the streams stay away.
@@ -264,25 +265,17 @@ class Interval(SetBackup):
             raise LockedError(f"Another run has just written a backup set to {self._address}.")
         return notes
 
-    def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
+    async def _note_losses(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult]) -> list[Note]:
         about = self._previous.about if self._previous else None
         # A stream that goes back after the list is not among the missing ones, and gets a full backup.
-        doubtful = set(self._known.missing) - set(self._kept) or any(
-            r.changed and r.new_messages is None for r in results
-        )
+        doubtful = set(self._known.missing) - set(self._kept) or any(r.changed and may_have_lost(r) for r in results)
         if (
             about
             and not (about.vanished or doubtful)
             and (self._same or about.streams.keys() <= self._existing(listing))
         ):
             return []
-        # An increment proves that its stream has not gone back. So one loss does not cost the manifests of all others.
-        noted = {*self._known.missing, *(about.vanished if about else ())}
-        results = [
-            one if one.new_messages is None or one.stream in noted else StreamResult(one.stream, "unchanged")
-            for one in results
-        ]
-        return super()._note_deleted(listing, results)
+        return await super()._note_losses(listing, results)
 
     async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
         # A stream that waits for its next full backup is not current.

@@ -13,7 +13,7 @@ import typing as t
 import zlib
 
 from ..._nats.model import Json, StreamInfo, StreamState
-from ..._repository.checks.compare import went_back
+from ..._repository.checks.compare import by_states
 from ..._repository.errors import InvalidBackupError
 from ..._repository.local.sets import BackupSet
 from ..._repository.local.stream_directory import directory_of
@@ -66,11 +66,10 @@ class Track:
         was, now = Count.of(self.seen[0], self.seen[2]), Count.of(info.created, info.state)
         return now.created != was.created or now.first < was.first or now.removed < was.removed
 
-    def went_back(self, info: StreamInfo) -> bool:
-        """Whether the stream lacks messages that its newest backup has."""
-        if self.seen and self.seen[0] == info.created and info.state.last_seq >= self.seen[2].last_seq:
-            return False
-        return self.manifest is not None and went_back(self.manifest, info)
+    def is_doubtful(self, info: StreamInfo) -> bool:
+        """Whether the stream needs a verdict before its next backup. The incremental backup checks the others."""
+        is_ahead = self.seen and self.seen[0] == info.created and info.state.last_seq >= self.seen[2].last_seq
+        return not is_ahead and self.manifest is not None and by_states(self.manifest, info).protects
 
     def waits(self, now: float) -> bool:
         """Whether its next backup is put off."""

@@ -10,6 +10,10 @@ import dataclasses
 
 CRITICAL, WARNING, INFO = "critical", "warning", "info"
 SEVERITIES = (CRITICAL, WARNING, INFO)
+#: The findings about a certain loss, the most serious first. They fail a repair.
+CERTAIN_LOSSES = ("stream_lost", "stream_recreated", "stream_behind")
+#: Those about a loss that can be deliberate or is uncertain. They are warnings.
+POSSIBLE_LOSSES = ("stream_purged", "stream_incomplete", "loss_unproven")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -17,7 +21,8 @@ class Finding:
     """`id` is a stable word; `objects` are labels of servers, streams or consumers.
 
     `backup` is the directory of the backup that brings back what is lost, or empty. `on_conflict`: `merge` or
-    `replace` for that restore; empty if the stream does not exist.
+    `replace` for that restore; empty if the stream does not exist. `recovery_point`: the time to restore, if that is
+    not the end of the backup.
     """
 
     id: str
@@ -27,3 +32,4 @@ class Finding:
     remedy: str
     backup: str = ""
     on_conflict: str = ""
+    recovery_point: str = ""

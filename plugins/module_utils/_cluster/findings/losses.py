@@ -4,35 +4,29 @@
 
 """Streams that lost messages since a backup or an earlier picture; pure.
 
-Servers call such a stream healthy. `loss_since` decides what is a loss; this file chooses the evidence and the remedy.
+Servers call such a stream healthy. The verdict decides what is a loss; this file chooses the sources and the remedy.
 """
 
 from __future__ import annotations
 
 import dataclasses
-import functools
 import typing as t
 
 from ..._base.paths import account_of, is_account_id, is_transient
 from ..._base.text import count, sequences
-from ..._snapshot.states import (
-    BEHIND,
-    RECREATED,
-    Key,
-    State,
-    discontinuity,
-    gained_older,
-    is_recreated,
-    loss_since,
-    on_conflict_for,
-    remaining,
-)
+from ..._snapshot.states import Key, State, on_conflict_for
+from ..._snapshot.verdict import Evidence, Kind, Question, Verdict, judge
 from .. import commands
 from ..accounts import AccountIndex
 from ..picture.holdings import moment
-from .finding import CRITICAL, INFO, WARNING, Finding
+from .finding import CERTAIN_LOSSES, CRITICAL, INFO, WARNING, Finding
 
-_GRAVITY = ("stream_lost", "stream_recreated", "stream_behind")
+#: In `given_up`, in place of a sequence.
+PURGES = "purges"
+#: The cause for a stream whose messages could not be compared with its backup.
+NOT_COMPARED = "not_compared"
+# An application that deletes messages routinely has a loss at every recovery point.
+_MOST_PER_STREAM = 3
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,16 +34,28 @@ class Earlier:
     """A stream as a source has it: the backup in `path`, or the last picture if `path` is empty.
 
     `taken`: seconds since the epoch. `proves`: it is a picture, and the backups before it showed no loss then.
-    `protected`: a later backup found its messages missing, and no merge has returned them all. `bypassed`: only
-    other backups were merged since. That raises the sequences too, so they prove nothing.
+    `recovery_point`: set if only the timeline shows a loss after it, and no backup run has protected it.
+    `is_rough`: as for that event.
     """
 
     state: State
     taken: float
     path: str = ""
     proves: bool = False
-    protected: bool = False
-    bypassed: bool = False
+    evidence: Evidence = Evidence()  # noqa: RUF009  it cannot change
+    recovery_point: str = ""
+    is_rough: bool = False
+
+    @property
+    def protected(self) -> bool:
+        """Whether a later backup has found its messages missing."""
+        return self.evidence.known is not None
+
+    @property
+    def bypassed(self) -> bool:
+        """Whether only other backups were restored since its loss."""
+        restores = self.evidence.restores
+        return self.protected and bool(restores) and not any(one.own for one in restores)
 
     @property
     def source(self) -> str:
@@ -59,36 +65,49 @@ class Earlier:
 
 
 class Older(t.Protocol):
-    """Finds the newest backup of a stream, in any set since a time (in seconds), whose state satisfies a test."""
+    """Finds the newest backup of a stream, in any set, whose state satisfies a test."""
 
-    def __call__(self, key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None: ...
+    def __call__(self, key: Key, test: t.Callable[[State], bool]) -> Earlier | None: ...
 
 
-def _no_older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> None:
+def _no_older(key: Key, test: t.Callable[[State], bool]) -> None:
     """Where there are no sets."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Accepted:
-    """A loss that a person has confirmed: of all of the stream, or of what came after `last_seq`.
+    """A loss that a person has confirmed: of all of the stream, of what came after `last_seq`, or its `purges`.
 
     `until`: the time of the confirmation. It does not cover messages that a later backup or picture has.
+    `in_set`: a backup run has noted it, so the timeline knows it. It does not cover the backup in `spared`.
     """
 
     account: str
     stream: str
     last_seq: int | None = None
     until: float | None = None
+    purges: bool = False
+    in_set: bool = False
+    spared: str | None = None
 
 
-@dataclasses.dataclass(frozen=True)
-class _Loss:
-    """`word`: `stream_lost`, `stream_recreated` or `stream_behind`. `affected`: how many messages."""
-
-    word: str
+class _Loss(t.NamedTuple):
     earlier: Earlier
-    affected: int
+    verdict: Verdict
+
+
+class _Named(t.NamedTuple):
+    """The ID of a finding, and the beginning of its detail."""
+
+    id: str
     detail: str
+
+
+class Losses(t.NamedTuple):
+    """`unproven`: the streams without a finding that can still have lost messages, each with the cause."""
+
+    findings: list[Finding]
+    unproven: dict[Key, str]
 
 
 def find_losses(
@@ -103,13 +122,13 @@ def find_losses(
     accepted: t.Iterable[Accepted] = (),
     at_ns: int = 0,
     accounts: AccountIndex | None = None,
-) -> list[Finding]:
-    """The losses of all streams that `backups` (the newest of each) and the `last` picture know.
+) -> Losses:
+    """The losses of all streams that `backups` and the `last` picture know.
 
-    `older` finds losses that came before the newest backup, and what brings them back. `known_elsewhere`: streams
-    without a live copy that another finding names already. `unlisted`: names of live servers that did not list their
-    streams. `last_merge`: the time of a stream's last merge, which can have moved its consumers back.
-    `at_ns`: the server time.
+    `backups`: the newest of each stream, and those before its open losses. `older` finds others that bring messages
+    back. `known_elsewhere`: streams without a live copy that another finding names already. `unlisted`: names of live
+    servers that did not list their streams. `last_merge`: the time of a stream's last merge, which can have moved its
+    consumers back. `at_ns`: the server time.
     """
     accounts = accounts or AccountIndex()
     present = {one.key: one for one in live}
@@ -119,40 +138,65 @@ def find_losses(
     confirmed = list(accepted)
     compared = any(one.path for earlier in sources.values() for one in earlier)
     unfinished = {(one.account, one.traits.restoring) for one in present.values() if one.traits.restoring}
-    found = [_unfinished(key, accounts) for key in sorted(unfinished)]
+    found, unproven = [_unfinished(key, accounts) for key in sorted(unfinished)], {}
     for key, earlier in sorted(sources.items()):
         now = present.get(key)
         if is_transient(key[1]) or (now is None and key in known_elsewhere):
             continue
-        evidence = [one for one in _of_one_history(now, earlier) if not _is_superseded(one, earlier)]
-        losses = [loss for one in evidence if (loss := _loss(now, one, at_ns))]
-        reset = [] if losses else [one for one in evidence if _is_reset(now, one)]
-        if now is not None and not losses:
-            losses = _before_newest(now, earlier, older, at_ns)
-        losses = [loss for loss in losses if not any(_covers(one, loss, now) for one in confirmed)]
-        if losses:
-            groups = _by_incarnation(losses) if now is None or now.traits.mergeable else [losses]
+        judged = [_Loss(one, judge(one.state, now, one.evidence._replace(at_ns=at_ns))) for one in earlier]
+        relevant = [one for one in judged if not _is_outdated(one, now, earlier)]
+        losses = [one for one in relevant if one.verdict.is_loss or one.earlier.is_rough]
+        unaccepted = [loss for loss in losses if not any(_covers(one, loss, now) for one in confirmed)]
+        if certain := [one for one in unaccepted if _is_certain(one, now)]:
+            groups = _by_incarnation(certain) if now is None or now.traits.mergeable else [certain]
             # A replacement would undo the restore before it, or discard what an interrupted merge has saved.
-            merges = len(groups) > 1 or key in unfinished or any(one.earlier.bypassed for one in losses)
+            merges = len(groups) > 1 or key in unfinished or any(one.earlier.bypassed for one in certain)
             for group in groups:
-                backup = _best_backup(now, group, earlier, older, at_ns)
+                backup = _best_backup(now, group, losses, older, at_ns)
                 found.append(_finding(now, group, backup, unlisted, accounts, compared=compared, merges=merges))
-        elif reset:
+            continue
+        found += [] if key in unfinished else _possible_losses(now, unaccepted, losses, accounts)
+        current = [one for one in relevant if not one.earlier.recovery_point]
+        if reset := [one.earlier for one in current if one.verdict.is_broken and not losses]:
             found.append(_reset(max(reset, key=lambda one: one.taken)))
         elif now is not None:
-            found.extend(_consumers(now, earlier, last_merge))
-    return found
+            found.extend(_consumers(now, [one for one in judged if not one.earlier.recovery_point], last_merge))
+        if cause := next(filter(None, (_doubt(one) for one in current if one.earlier.path and one not in losses)), ""):
+            unproven[key] = cause
+    return Losses(found, unproven)
 
 
-def _is_superseded(saved: Earlier, earlier: list[Earlier]) -> bool:
-    """Whether a later backup shows that the messages of a saved cluster state had left the stream in the usual way."""
-    return not saved.path and any(
-        one.taken > saved.taken and one.state.first_seq > saved.state.last_seq for one in earlier
-    )
+def _doubt(compared: _Loss) -> str:
+    verdict = compared.verdict
+    return verdict.hidden_by or (NOT_COMPARED if verdict.wants - {Question.KEYS} else "")
 
 
-def _is_reset(now: State | None, earlier: Earlier) -> bool:
-    return bool(discontinuity(now, earlier.state)) and not (now and _may_be_merged(now, earlier))
+def _is_certain(loss: _Loss, now: State | None) -> bool:
+    """A loss that no backup run has noted can have been accepted long ago, unless the stream was never recreated."""
+    earlier = loss.earlier
+    same = now is not None and 0 < earlier.state.created == now.created and earlier.evidence.known is not Kind.PURGED
+    return loss.verdict.is_certain and (same or not earlier.recovery_point)
+
+
+def _is_outdated(compared: _Loss, now: State | None, earlier: list[Earlier]) -> bool:
+    """Whether another source shows that this one is no measure for the stream."""
+    source = compared.earlier
+    if not source.path:
+        # A later backup shows that the messages of the saved cluster state had left the stream.
+        return any(one.taken > source.taken and one.state.first_seq > source.state.last_seq for one in earlier)
+    # The stream continues a picture from when all was well. A backup of another history was taken between a loss and
+    # its restore, or before a loss that was accepted.
+    pictured = next((one.state for one in earlier if one.proves), None)
+    if now is None or pictured is None or source.protected or _differ(pictured, now):
+        return False
+    # An ancestor of a drained stream is the only evidence left.
+    return _differ(pictured, source.state) and bool(pictured.messages or judge(source.state, pictured).is_broken)
+
+
+def _differ(one: State, other: State) -> bool:
+    """Whether two states, in any order, have different messages at the same sequences."""
+    first, second = sorted((one, other), key=lambda state: state.last_ts)
+    return judge(first, second).reused
 
 
 def _reset(earlier: Earlier) -> Finding:
@@ -184,75 +228,24 @@ def _ended_before(backup: Earlier, later: Earlier) -> bool:
     """Whether the stream lost the messages of a backup before it got those of a later one."""
     if not (backup.protected and later.path and later.state.messages) or later.state == backup.state:
         return False
-    return later.protected or is_recreated(later.state, backup.state) or later.state.last_seq < backup.state.last_seq
+    return later.protected or judge(backup.state, later.state).is_broken
 
 
 def _best_backup(
-    now: State | None, losses: list[_Loss], earlier: list[Earlier], older: Older, at_ns: int
+    now: State | None, group: list[_Loss], losses: list[_Loss], older: Older, at_ns: int
 ) -> Earlier | None:
-    wanted = max((loss.earlier.state for loss in losses), key=lambda one: one.last_seq)
-    helps = functools.partial(_helps, now=now, wanted=wanted, at_ns=at_ns)
-    own = [loss.earlier for loss in losses]
-    found = [one for one in earlier if one.path and (helps(one.state) or (one.bypassed and one in own))]
-    return max(found, key=lambda one: (one in own, one.state.last_seq), default=None) or older(wanted.key, helps)
+    """The backup with the most messages of one `group` of a stream's `losses`."""
+    wanted = max((loss.earlier.state for loss in group), key=lambda one: one.last_seq)
+    only_config = now is None and not judge(wanted, None, Evidence(at_ns)).retained
 
+    def is_related(backup: State) -> bool:
+        return only_config or (backup.last_seq > 0 and not _differ(backup, wanted))
 
-def _may_be_merged(now: State, earlier: Earlier) -> bool:
-    """Whether a merge explains the old messages that a stream has gained. The next backup checks its messages.
-
-    A replicated stream gets a new creation time from a merge. With the same one, another replica has taken over:
-    a more complete one if the last message is the same, and otherwise possibly an outdated one.
-    """
-    before = earlier.state
-    repaired = now.created != 0 and (now.last_seq, now.last_ts) == (before.last_seq, before.last_ts)
-    explained = repaired or now.traits.single or now.created != before.created
-    return explained and not earlier.protected and gained_older(now, before, int(earlier.taken * 1e9))
-
-
-def _before_newest(now: State, earlier: list[Earlier], older: Older, at_ns: int) -> list[_Loss]:
-    """The loss of a stream that was backed up after it had come back empty.
-
-    An older set then has more of the same stream. A picture can prove that the sets before it do not.
-    """
-    taken_ns = int(max(one.taken for one in earlier) * 1e9)
-
-    def ended(before: State) -> bool:
-        same = before.created != 0 and before.created == now.created
-        # If the stream gained old messages, the backup that followed has checked them.
-        return same and bool(discontinuity(now, before)) and not gained_older(now, before, taken_ns)
-
-    found = older(now.key, ended, max((one.taken for one in earlier if one.proves), default=0.0))
-    loss = _loss(now, found, at_ns) if found else None
-    return [loss] if loss else []
-
-
-def _of_one_history(now: State | None, earlier: list[Earlier]) -> list[Earlier]:
-    """The sources, without backups that were taken between a loss of the stream and its restore.
-
-    A picture can prove that all was well at its time. If the stream continues what that picture has, a backup with
-    other messages does not count.
-    """
-    pictured = [one.state for one in earlier if one.proves]
-    if now is None or not pictured or is_recreated(now, pictured[0]):
-        return earlier
-    others = [one for one in earlier if one.path and is_recreated(one.state, pictured[0])]
-    # An ancestor of a drained stream also begins earlier, and is the only evidence left.
-    return [
-        one
-        for one in earlier
-        if one not in others or not (pictured[0].messages or discontinuity(pictured[0], one.state))
-    ]
-
-
-def _helps(backup: State, now: State | None, wanted: State, at_ns: int) -> bool:
-    """Whether a backup has lost messages: it is of the same stream, and has more of it than the live one."""
-    if now is None and not remaining(wanted, now, at_ns):
-        return True  # only the configuration and the consumers are missing
-    if not backup.last_seq or is_recreated(backup, wanted):
-        return False
-    if now is None:
-        return True
-    return remaining(backup, now, at_ns) > 0 and (is_recreated(now, wanted) or backup.last_seq > now.last_seq)
+    found = [one for one in losses if one.earlier.path and (is_related(one.earlier.state) or one.earlier.bypassed)]
+    best = max(found, key=lambda one: (one in group, one.earlier.state.last_seq), default=None)
+    if best:
+        return best.earlier
+    return older(wanted.key, lambda one: is_related(one) and judge(one, now, Evidence(at_ns)).is_certain)
 
 
 def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
@@ -261,34 +254,82 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
         return False
     if confirmed.until is not None and loss.earlier.taken > confirmed.until:
         return False
+    if confirmed.purges:
+        # A stored entry has a time, and stands for all that was not certain when a person accepted the stream's loss.
+        return not _is_certain(loss, now) if confirmed.until else loss.verdict.kind is Kind.PURGED
     if confirmed.last_seq is None:
-        return True
+        return not (confirmed.in_set and (loss.earlier.recovery_point or loss.earlier.path == confirmed.spared))
+    if loss.earlier.path and not loss.verdict.is_certain:
+        return False  # the missing messages are not those after a sequence
     if now is None:
         return confirmed.last_seq == 0
     if now.last_seq < confirmed.last_seq:
         return False
     # Restored up to there: an older backup also begins with an earlier sequence. But no message there is younger.
     then = State(*now.key, last_seq=confirmed.last_seq, last_ts=int((confirmed.until or 0) * 1e9))
-    return not is_recreated(now, then)
+    return not judge(then, now).reused
 
 
-def _loss(now: State | None, earlier: Earlier, at_ns: int) -> _Loss | None:
-    before = earlier.state
-    kind, affected = loss_since(now, before, at_ns), remaining(before, now, at_ns)
+def _possible_losses(
+    now: State | None, unaccepted: list[_Loss], losses: list[_Loss], accounts: AccountIndex
+) -> list[Finding]:
+    """The warnings about one stream, each with the backup that has the messages."""
+    with_backup = [one for one in unaccepted if one.earlier.path]
+    if unaccepted and not with_backup:
+        # The picture shows a further loss after an accepted one.
+        backups = [one for one in losses if one.earlier.path]
+        with_backup = [max(backups, key=lambda one: one.earlier.taken) if backups else unaccepted[0]]
+    largest = sorted(with_backup, key=lambda one: (-one.verdict.lost, -one.earlier.taken))[:_MOST_PER_STREAM]
+    return [_possible_loss(now, one, accounts) for one in sorted(largest, key=lambda one: -one.earlier.taken)]
+
+
+def _possible_loss(now: State | None, loss: _Loss, accounts: AccountIndex) -> Finding:
+    (backup, verdict), label, possible = loss, loss.earlier.state.label, _named_possible(loss)
+    accept = commands.accept_loss(label, release=False)
+    remedy = f"If this was intentional, accept the loss: {accept}."
+    if not backup.path:
+        return Finding(possible.id, WARNING, (label,), f"{possible.detail} No backup contains them.", remedy)
+    how = "merge" if now and now.traits.mergeable else verdict.on_conflict
+    (restore,) = commands.restore_from(
+        {backup.path: how}, accounts.for_command(backup.state.account), backup.recovery_point
+    )
+    remedy = f"Restore the messages: {restore}.{_effect(now, how)} {remedy}"
+    return Finding(possible.id, WARNING, (label,), possible.detail, remedy, backup.path, how, backup.recovery_point)
+
+
+def _effect(now: State | None, how: str) -> str:
+    """What a restore with this value of on_conflict does to the live stream."""
+    text = ""
+    if now and now.messages:
+        verb = "keeps" if how == "merge" else "replaces"
+        text = f" This {verb} the {count(now.messages, 'message')} currently in the stream."
+    if now and now.traits.queue and how == "merge":
+        text += " Messages acknowledged after the backup are redelivered."
+    return text
+
+
+def _named_possible(loss: _Loss) -> _Named:
+    source, verdict = loss.earlier.source, loss.verdict
+    missing = f"{count(verdict.lost, 'message')} of {source}"
+    if not verdict.is_loss:
+        return _Named("loss_unproven", f"The stream lost messages after {source}. Later recovery points can have more.")
+    if verdict.kind is Kind.UNKNOWN:
+        text = f"The stream was restored, recreated or rolled back. Cannot tell whether it has lost up to {missing}."
+        return _Named("loss_unproven", text)
+    if verdict.kind is Kind.PURGED:
+        return _Named("stream_purged", f"A purge or deletion has removed {missing}.")
+    lacks = f"up to {missing}" if verdict.lost else "its configuration and consumers"
+    return _Named("stream_incomplete", f"The stream was deleted or rolled back. Still missing: {lacks}.")
+
+
+def _named_certain(now: State | None, loss: _Loss) -> _Named:
+    last_seq = loss.earlier.state.last_seq
     if now is None:
-        return _Loss("stream_lost", earlier, affected, "No live server has the stream.") if kind else None
-    # A queue can have finished all jobs that would show it.
-    hidden = affected and earlier.bypassed and now.traits.queue and now.first_seq > before.last_seq
-    if hidden or (kind == RECREATED and not _may_be_merged(now, earlier)):
-        detail = (
-            f"The stream no longer has its original messages up to sequence {before.last_seq}. It was recreated "
-            "or rolled back, and then received new messages."
-        )
-        return _Loss("stream_recreated", earlier, affected, detail)
-    if kind == BEHIND:
-        detail = f"The stream's last sequence dropped from {before.last_seq} to {now.last_seq}."
-        return _Loss("stream_behind", earlier, min(affected, before.last_seq - now.last_seq), detail)
-    return None
+        return _Named("stream_lost", "No live server has the stream.")
+    if loss.verdict.behind and not loss.verdict.reused:
+        return _Named("stream_behind", f"The stream's last sequence dropped from {last_seq} to {now.last_seq}.")
+    text = f"The stream no longer has its original messages up to sequence {last_seq}."
+    return _Named("stream_recreated", f"{text} It was recreated or rolled back, and then received new messages.")
 
 
 def _finding(
@@ -302,10 +343,10 @@ def _finding(
     merges: bool,
 ) -> Finding:
     """One finding for a stream: its most serious loss, where its messages are, and the command that restores them."""
-    worst = min(losses, key=lambda one: (_GRAVITY.index(one.word), -one.affected))
-    before = worst.earlier.state
-    lost = count(worst.affected, "message") if worst.affected else "its configuration and consumers"
-    detail = f"{worst.detail} Lost: {lost}, compared with {worst.earlier.source}."
+    worst = min(losses, key=lambda one: (CERTAIN_LOSSES.index(_named_certain(now, one).id), -one.verdict.lost))
+    before, affected, certain = worst.earlier.state, worst.verdict.lost, _named_certain(now, worst)
+    lost = count(affected, "message") if affected else "its configuration and consumers"
+    detail = f"{certain.detail} Lost: {lost}, compared with {worst.earlier.source}."
     if now is None and unlisted:
         detail += f" The stream may be on {unlisted}, which returned no stream list."
     end = max(one.earlier.state.last_seq for one in losses)
@@ -316,13 +357,13 @@ def _finding(
     give_up = f"If this was intentional, accept the loss: {commands.accept_loss(before.label, release=releases)}."
     if backup is None:
         detail += (
-            f" No backup contains {'the lost messages' if worst.affected else 'them'}."
+            f" No backup contains {'the lost messages' if affected else 'them'}."
             if compared
             else " No backup was compared."
         )
-        return Finding(worst.word, CRITICAL, (before.label,), detail, give_up)
+        return Finding(certain.id, CRITICAL, (before.label,), detail, give_up)
     detail += f" Backup {backup.path} covers the stream up to sequence {backup.state.last_seq}."
-    if worst.affected and end > backup.state.last_seq:
+    if affected and end > backup.state.last_seq:
         detail += f" No backup covers the later {sequences([(backup.state.last_seq + 1, end)])}."
     if other := _name_taken(backup, accounts):
         remedy = (
@@ -330,18 +371,11 @@ def _finding(
             "Add a login for the original account, and check again. If the new account replaces it, as in a new "
             f"deployment, restore with restore_account and restore_into set to {other}. {give_up}"
         )
-        return Finding(worst.word, CRITICAL, (before.label,), detail, remedy)
-    how, there = "merge" if merges else on_conflict_for(now, backup.state) if now else "", ""
-    if now and now.messages:
-        there = (
-            f" This {'keeps' if how == 'merge' else 'replaces'} the {count(now.messages, 'message')} currently in "
-            "the stream."
-        )
-    if now and now.traits.queue and how == "merge":
-        there += " Messages acknowledged after the backup are redelivered."
-    (restore,) = commands.restore_from({backup.path: how}, accounts.for_command(before.account))
-    remedy = f"Restore the stream: {restore}.{there} {give_up}"
-    return Finding(worst.word, CRITICAL, (before.label,), detail, remedy, backup.path, how)
+        return Finding(certain.id, CRITICAL, (before.label,), detail, remedy)
+    how = "merge" if merges else on_conflict_for(now, backup.state) if now else ""
+    (restore,) = commands.restore_from({backup.path: how}, accounts.for_command(before.account), backup.recovery_point)
+    remedy = f"Restore the stream: {restore}.{_effect(now, how)} {give_up}"
+    return Finding(certain.id, CRITICAL, (before.label,), detail, remedy, backup.path, how, backup.recovery_point)
 
 
 def _name_taken(backup: Earlier, accounts: AccountIndex) -> str:
@@ -353,14 +387,15 @@ def _name_taken(backup: Earlier, accounts: AccountIndex) -> str:
     return name if accounts.of_login(name) != owner else ""
 
 
-def _consumers(now: State, earlier: t.Iterable[Earlier], last_merge: t.Callable[[State], int]) -> t.Iterator[Finding]:
+def _consumers(now: State, compared: t.Iterable[_Loss], last_merge: t.Callable[[State], int]) -> t.Iterator[Finding]:
     """Consumers that are gone or went back, while their stream has all its messages."""
     back: dict[str, str] = {}
-    for one in earlier:
+    for one, verdict in compared:
+        may_be_merged = verdict.merged or verdict.kind is Kind.UNKNOWN or last_merge(now) > one.taken * 1e9
         for name, floor in one.state.consumers.items():
             if name not in now.consumers:
                 back.setdefault(name, f"{name} no longer exists, but had ack floor {floor} in {one.source}")
-            elif now.consumers[name] < floor and not (_may_be_merged(now, one) or last_merge(now) > one.taken * 1e9):
+            elif now.consumers[name] < floor and not may_be_merged:
                 text = f"{name} has ack floor {now.consumers[name]}, but had {floor} in {one.source}"
                 back.setdefault(name, text)
     if back:

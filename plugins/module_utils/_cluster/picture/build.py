@@ -238,7 +238,8 @@ class _Context:
         group, source = self.group({peer: (view.replicas, view.group) for peer, view in views.items()}, delivered)
         best = views[source]
         details = best.delivered, best.ack_floor, best.declared, best.config, best.created
-        return Consumer(account, stream, best.name, best.durable, group, *details)
+        progress = None if best.group.cluster and not best.group.leader else best.progress
+        return Consumer(account, stream, best.name, best.durable, group, *details, progress)
 
 
 # ------------------------------------------------------------

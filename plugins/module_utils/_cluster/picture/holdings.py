@@ -19,6 +19,7 @@ from ..._nats.unfinished import application_consumer, fence_of
 from ..._snapshot.states import State, time_ns
 from ..accounts import AccountIndex
 from ..errors import LastPictureError
+from ..findings.finding import POSSIBLE_LOSSES
 from .model import Picture, key_of, of_entry, server_time_of
 
 HeldKey = tuple[str, str, str]
@@ -112,7 +113,12 @@ _PICTURE = shapes.record(
             )
         ),
     },
-    {"accounts": shapes.listed(shapes.text), "without_backups": shapes.flag},
+    {
+        "accounts": shapes.listed(shapes.text),
+        "without_backups": shapes.flag,
+        "unproven": shapes.listed(shapes.record(dict.fromkeys(("account", "stream", "cause"), shapes.text))),
+        "findings": shapes.listed(shapes.record({"id": shapes.text, "objects": shapes.listed(shapes.text)})),
+    },
 )
 
 
@@ -136,6 +142,10 @@ class LastPicture:
     account_ids: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
     definitions: t.Mapping[tuple[str, str], Definition] = dataclasses.field(default_factory=dict)
     clock_offset: float = 0.0
+    #: The streams with a possible loss, each with the earliest recovery point of its findings; 0 if they have none.
+    doubted: t.Mapping[tuple[str, str], int] = dataclasses.field(default_factory=dict)
+    #: The cause for each entry of the result `unproven`. `None` before 1.4.0, which did not look for purges.
+    unproven: t.Mapping[tuple[str, str], str] | None = None
 
     def renamed(self, accounts: AccountIndex) -> LastPicture:
         """The same with the current display names."""
@@ -148,6 +158,8 @@ class LastPicture:
             states=tuple(dataclasses.replace(one, account=name(one.account)) for one in self.states),
             account_ids={key: name(one) for key, one in self.account_ids.items()},
             definitions={(name(key[0]), key[1]): one for key, one in self.definitions.items()},
+            doubted={(name(key[0]), key[1]): one for key, one in self.doubted.items()},
+            unproven=self.unproven and {(name(key[0]), key[1]): one for key, one in self.unproven.items()},
         )
 
     @classmethod
@@ -186,9 +198,22 @@ class LastPicture:
             alone, ids = bool(raw.get("without_backups")), dict(raw.get("account_ids") or {})
             shapes.listed(shapes.text)(list(ids.values()), "account_ids")
             offset = taken - raw["taken"]
-            return cls(taken, listed, accounts, copies, frozenset(ephemeral), states, alone, ids, defined, offset)
+            found = cls(taken, listed, accounts, copies, frozenset(ephemeral), states, alone, ids, defined, offset)
+            if "unproven" not in raw:
+                return found
+            unproven = {(one["account"], one["stream"]): one["cause"] for one in raw["unproven"]}
+            return dataclasses.replace(found, doubted=_doubted(raw.get("findings") or ()), unproven=unproven)
         except (ValueError, KeyError, TypeError, OverflowError) as exc:
             raise LastPictureError(f"{problem} ({type(exc).__name__}: {exc}).") from None
+
+
+def _doubted(findings: t.Iterable[t.Mapping[str, t.Any]]) -> dict[tuple[str, str], int]:
+    found: dict[tuple[str, str], int] = {}
+    for one in (one for one in findings if one["id"] in POSSIBLE_LOSSES):
+        for account, _arrow, stream in (label.rpartition(" > ") for label in one["objects"]):
+            times = (found.get((account, stream)), time_ns(one.get("recovery_point")))
+            found[account, stream] = min(filter(None, times), default=0)
+    return found
 
 
 def current_names(account_ids: t.Mapping[str, str], accounts: AccountIndex) -> t.Callable[[str], str]:

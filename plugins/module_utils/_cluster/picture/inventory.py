@@ -208,7 +208,7 @@ class KnownBackup:
 
     `account` is a name or an id. `consumers` maps the names of consumers to the last sequence that they delivered.
     `ephemeral`: the names of those that are not durable. `state`: how far the stream was.
-    `protected`, `bypassed`: as in `Earlier`.
+    `id`, `place`: identify the backup and its server in merge logs.
     """
 
     account: str
@@ -220,8 +220,8 @@ class KnownBackup:
     consumers: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     ephemeral: frozenset[str] = frozenset()
     state: State | None = None
-    protected: bool = False
-    bypassed: bool = False
+    id: str = ""
+    place: str = ""
     #: The name of its account's directory in a repository.
     directory: str = ""
 
@@ -232,13 +232,7 @@ class KnownBackup:
     def earlier(self) -> Earlier:
         """The same as a source for `find_losses`."""
         state = self.state or State(self.account, self.stream, last_seq=self.last_seq)
-        return Earlier(
-            dataclasses.replace(state, account=self.account),
-            self.taken,
-            self.path,
-            protected=self.protected,
-            bypassed=self.bypassed,
-        )
+        return Earlier(dataclasses.replace(state, account=self.account), self.taken, self.path)
 
 
 def newest(backups: t.Iterable[KnownBackup]) -> list[KnownBackup]:

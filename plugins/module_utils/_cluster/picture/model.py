@@ -11,7 +11,7 @@ import re
 import typing as t
 
 from ..._nats.release_lines import WAITING_FOR_CONSUMER, ServerText
-from ..._snapshot.states import State, Traits, time_ns, traits_of
+from ..._snapshot.states import Durable, State, Traits, time_ns, traits_of
 from ..quorum import Group, Meta
 from .views import BaseStream, Json, StreamView, Usage
 
@@ -150,6 +150,8 @@ class Consumer:
     declared: int = 0
     config: Json | None = None
     created: str = ""
+    #: Only of a durable consumer with a leader. Followers do not count pending messages.
+    progress: Durable | None = None
 
     kind: t.ClassVar[str] = "consumer"
 
@@ -220,6 +222,8 @@ def of_live(stream: Stream | StreamView) -> State:
         time_ns(stream.created),
         stream.traits,
         stream.bytes,
+        stream.subjects,
+        {one.name: one.progress for one in stream.consumers if one.progress},
     )
 
 
@@ -247,4 +251,5 @@ def of_entry(stream: t.Mapping[str, t.Any]) -> State:
         created=time_ns(stream.get("created")),
         traits=traits._replace(merged=time_ns(stream.get("merged_at"))),
         bytes=int(stream.get("bytes") or 0),
+        subjects=int(stream.get("num_subjects") or 0),
     )

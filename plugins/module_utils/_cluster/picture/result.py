@@ -129,6 +129,7 @@ def _stream(picture: Picture, stream: Stream) -> Json:
         "last_seq": stream.last_seq,
         "first_ts": stream.first_ts,
         "last_ts": stream.last_ts,
+        "num_subjects": stream.subjects,
         "created": stream.created,
         **({"config": stream.config} if stream.config else {}),
         **({"merged_at": format_ns(stream.traits.merged)} if stream.traits.merged else {}),

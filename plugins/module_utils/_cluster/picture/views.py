@@ -13,7 +13,7 @@ import typing as t
 from ..._base.times import SECOND
 from ..._nats.model import SILENT_ORIGIN, StreamState
 from ..._nats.replicas import GroupView, group_view
-from ..._snapshot.states import Traits, traits_of
+from ..._snapshot.states import Durable, Traits, traits_of
 
 Json = dict[str, t.Any]
 GroupT = t.TypeVar("GroupT")
@@ -33,6 +33,7 @@ class ConsumerView(t.NamedTuple):
     #: Only of a durable consumer.
     config: Json | None = None
     created: str = ""
+    progress: Durable | None = None
 
 
 class SilentOrigin(t.NamedTuple):
@@ -72,6 +73,7 @@ class BaseStream(t.Generic[GroupT, ConsumerT]):
     traits: Traits = Traits()  # noqa: RUF009  it cannot change
     silent_origins: tuple[SilentOrigin, ...] = ()
     config: Json = dataclasses.field(default_factory=dict)
+    subjects: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -136,6 +138,7 @@ def _consumer_view(raw: Json, stream: Json) -> ConsumerView:
         _declared(config),
         config if durable else None,
         raw.get("created") or "",
+        Durable.of(raw) if durable else None,
     )
 
 
@@ -173,6 +176,7 @@ def stream_view(account: str, raw: Json) -> StreamView:
         traits=traits_of(config),
         silent_origins=tuple(_silent_origins(raw)),
         config=config,
+        subjects=state.num_subjects,
     )
 
 

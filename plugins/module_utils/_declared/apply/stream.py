@@ -28,7 +28,7 @@ from ..._nats.search import last_before
 from ..._nats.subjects import check_stream_name
 from ..._nats.unfinished import with_own_subjects
 from ..._repository.checks.backup import Backup
-from ..._repository.checks.compare import went_back
+from ..._repository.checks.compare import by_states
 from ..._repository.errors import VerificationError
 from ..._repository.manifest import source_key
 from ..._restore.live.fence import give_subjects_back
@@ -151,7 +151,7 @@ async def _plan_again(
         remedy = "The stream is then backed up, deleted, and restored with the new configuration."
         raise refused(plan.name, f"{text} {remedy}", error="update_impossible")
     left = None if rules.force else await unfinished(js, plan.name, rules.safety)
-    if left is not None and left.manifest and went_back(left.manifest, live):
+    if left is not None and left.manifest and by_states(left.manifest, live).is_certain:
         text = f"another client created it after an earlier run had deleted it. Its old messages are in {left.address}."
         remedy = "Restore that safety backup with on_conflict: merge, or set force to continue without them."
         raise refused(plan.name, f"{text} {remedy}", error="restore_unfinished")

@@ -6,13 +6,15 @@
 
 from __future__ import annotations
 
+import dataclasses
 import typing as t
 
 from ..._nats import metadata
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from ..._nats.normal import EMPTY, Change, consumer_changes, stream_changes
 from ..._nats.unfinished import HOLD, application_config, application_consumer
-from ..._snapshot.states import State, loss_since, of_backup, on_conflict_for, time_ns, traits_of
+from ..._snapshot.states import Durable, State, of_backup, on_conflict_for, time_ns, traits_of
+from ..._snapshot.verdict import Evidence, Verdict, judge
 from ..manifest import ConsumerRecord, Manifest, sequences
 
 _STATE = ("messages", "first_seq", "last_seq", "first_ts", "last_ts", "bytes")
@@ -98,22 +100,31 @@ def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[
     return _same_consumers(manifest.consumers, consumers or ())
 
 
+def durables(records: t.Iterable[ConsumerRecord]) -> dict[str, Durable]:
+    """The durable consumers of applications, by name."""
+    own = (one for one in records if one.config.get("durable_name") and not feeds_copy(one.config))
+    return {one.name: Durable.of(vars(one)) for one in own}
+
+
 def state_of(one: Manifest | StreamInfo, account: str = "") -> State:
-    """A backup or a live stream, as `_snapshot.states` compares them."""
-    name, consumers = (one.stream, one.consumers) if isinstance(one, Manifest) else (one.config.get("name", ""), ())
-    durable = (each for each in consumers if each.config.get("durable_name"))
+    """A backup or a live stream, as `_snapshot.verdict` compares them."""
+    if isinstance(one, StreamInfo):
+        state, at_ns = of_backup(account, one.name, one.state, {}, one.created, one.config), time_ns(one.answered_at)
+        return dataclasses.replace(state, seen_ns=at_ns, read_ns=at_ns)
+    durable = (each for each in one.consumers if each.config.get("durable_name"))
     floors = {each.name: int(each.ack_floor.get("stream_seq") or 0) for each in durable}
-    return of_backup(account, name, one.state, floors, one.created, one.config)
+    return dataclasses.replace(
+        of_backup(account, one.stream, one.state, floors, one.created, one.config),
+        durables=durables(one.consumers) if one.with_consumers else None,
+        seen_ns=one.recovery_ns,
+        read_ns=max(one.recovery_ns, time_ns(one.finished_at)),
+        max_payload=one.max_payload,
+    )
 
 
-def went_back(manifest: Manifest, info: StreamInfo) -> bool:
-    """`loss_since` for a live stream and its backup."""
-    return bool(loss_since(state_of(info), state_of(manifest), time_ns(info.answered_at)))
-
-
-def is_missed(manifest: Manifest, at: str) -> bool:
-    """`loss_since` for the backup of a stream that does not exist at the server time `at`."""
-    return bool(loss_since(None, state_of(manifest), time_ns(at)))
+def by_states(backup: Manifest, now: StreamInfo) -> Verdict:
+    """The verdict on a live stream without further evidence."""
+    return judge(state_of(backup), state_of(now), Evidence(time_ns(now.answered_at)))
 
 
 def advised(state: StreamState, config: Json, backup: Manifest | None = None, *, several: bool = False) -> str:

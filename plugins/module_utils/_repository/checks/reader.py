@@ -238,7 +238,7 @@ class DirectoryReader(RepositoryReader):
         sets = self.finished_sets()
         for one in sets[-_HELD:]:
             hold(one.path)
-        return [functools.partial(_opened, one) for one in sets]
+        return [functools.partial(opened_directory, one) for one in sets]
 
     def _intact_part(self, backup: Backup) -> Manifest | None:
         """The manifest of a chain with the times of its last good increment. Only the increments show which that is."""
@@ -308,7 +308,9 @@ class DirectoryReader(RepositoryReader):
         return page.with_sets(path) if holds_sets(path) else page.plain(path)
 
 
-def _opened(one: BackupSet) -> OpenedSet:
+def opened_directory(one: BackupSet) -> OpenedSet:
+    """A finished set in a directory."""
+
     def manifests(streams: t.Sequence[str]) -> dict[str, Manifest]:
         backups = {name: survey(os.path.join(one.path, name), "none") for name in streams}
         return {name: each.manifest for name, each in backups.items() if each.manifest and not known_damage(each)}

@@ -27,9 +27,8 @@ import typing as t
 
 from ..._base import shapes as s
 from ..._base.files import FileError
-from ..._nats.model import StreamInfo
 from ..._snapshot.ranges import Ranges
-from ..._snapshot.states import time_ns
+from ..._snapshot.states import State
 from ..._store.place import ignoring
 from .. import formats
 from ..errors import BackupError, InvalidBackupError
@@ -96,10 +95,6 @@ class MergeRecord:
         """
         return created == self.created or self.started <= created <= self.at
 
-    def completes(self, manifest: Manifest) -> bool:
-        """Whether the merge returned everything that the stream lacked of this backup."""
-        return self.backup == backup_id(manifest) and self.complete_until >= max(time_ns(manifest.state.last_ts), 1)
-
 
 Merges = t.Sequence[MergeRecord]
 
@@ -154,6 +149,12 @@ class MergeLog(t.NamedTuple):
             return self.read()
         return []
 
+    def read_if_listed(self) -> list[MergeRecord]:
+        """`read_if_possible`, without a request for a log that the repository's listing does not have."""
+        with _unless_refused, contextlib.suppress(BackupError, FileError):
+            return self.read() if self.logs is None or self.name in self.logs.parts else []
+        return []
+
     def add(self, merges: Merges) -> None:
         """Write the merges that the log lacks."""
         if merges and (content := extended(self.read(), merges)):
@@ -194,10 +195,7 @@ class MergeLogs:
         return self.named(f"{_hash(stream)}.json")
 
     def merges(self, stream: str) -> list[MergeRecord]:
-        """`read_if_possible`, without a request for a stream that has no log."""
-        with _unless_refused, contextlib.suppress(BackupError, FileError):
-            return log.read() if (log := self.of(stream)).name in self.parts else []
-        return []
+        return self.of(stream).read_if_listed()
 
 
 def in_account(path: str) -> MergeLogs:
@@ -244,38 +242,40 @@ def extended(before: Merges, records: t.Iterable[MergeRecord]) -> bytes:
     return b"" if after == before else json.dumps(s.stamped(log), indent=1).encode() + b"\n"
 
 
-def lineage(records: t.Iterable[MergeRecord], target: str, created: str) -> list[MergeRecord]:
+def lineage(records: t.Iterable[MergeRecord], target: str, created: int) -> list[MergeRecord]:
     """The merges that led to the stream with this creation time, newest first. Recreating a stream ends them."""
-    found, born = [], time_ns(created)
+    found = []
     for one in sorted(set(records), key=lambda one: -one.at):
-        if one.target == target and one.produced(born):
+        if one.target == target and one.produced(created):
             found.append(one)
-            born = one.previous
+            created = one.previous
     return found
 
 
-def in_effect(records: t.Iterable[MergeRecord], target: str, info: StreamInfo) -> list[MergeRecord]:
+def in_effect(records: t.Iterable[MergeRecord], target: str, state: State) -> list[MergeRecord]:
     """`lineage` without the merges that the stream has lost since. An empty disk does not change its creation time."""
-    state = info.state
     return [
         one
-        for one in lineage(records, target, info.created)
+        for one in lineage(records, target, state.created)
         if state.last_seq >= one.last_seq
-        and not (state.messages and state.first_seq <= one.last_seq and time_ns(state.first_ts) > one.at)
+        and not (state.messages and state.first_seq <= one.last_seq and state.first_ts > one.at)
     ]
 
 
-def before_backup(records: Merges, backup: Manifest) -> list[MergeRecord]:
-    """`in_effect` for a run without a connection. A manifest does not always identify the target.
+def place_in(backup: Manifest) -> str:
+    """`place_of` for the stream of a backup."""
+    return str(backup.server.get("domain") or backup.server.get("cluster") or backup.server.get("server_name"))
+
+
+def without_login(records: Merges, place: str, account: str, state: State) -> list[MergeRecord]:
+    """`in_effect` for a run without a connection to the account. `place_in` does not always identify the target.
 
     A complete merge in a rehearsal must not count, so only a server without a name is recognized by time alone.
     """
-    place = str(backup.server.get("domain") or backup.server.get("cluster") or backup.server.get("server_name"))
-    own, info = _target(place, backup.account, backup.stream), StreamInfo(backup.config, backup.state, backup.created)
+    own = _target(place, account, state.stream)
     return [
         one
         for target in {one.target for one in records}
-        for one in in_effect(records, target, info)
-        if target == own
-        or (one.previous <= time_ns(info.created) and (_SERVER_ID.fullmatch(place) or not one.complete_until))
+        for one in in_effect(records, target, state)
+        if target == own or (one.previous <= state.created and (_SERVER_ID.fullmatch(place) or not one.complete_until))
     ]

@@ -31,6 +31,8 @@ _NUMBERED = record({"set": both(whole, one_of(FORMAT))})
 NOT_BACKED_UP = "not backed up"
 #: The same for why a continuous backup carries a backup over. They begin the reason.
 GONE, WENT_BACK = "the stream no longer exists", "the stream was rolled back or recreated"
+#: The causes of `Vanished`. They are stored beside the entries, in which earlier releases reject other fields.
+UNKNOWN, PURGED = "unknown", "purged"
 _FATES = {GONE: GONE, WENT_BACK: WENT_BACK, "it is gone": GONE, "it went back": WENT_BACK}
 
 
@@ -66,7 +68,7 @@ class Vanished:
 
     `set`: the last set with them; `since`: when a run first noticed it; `given_up`: when a person confirmed the
     loss, empty until then. `exists`: the account has a stream of that name. `others`: sets with messages that this
-    stream lost after `since`.
+    stream lost after `since`. `cause`: empty for a certain loss, `UNKNOWN` or `PURGED` if it only may be one.
     """
 
     set: str
@@ -74,6 +76,7 @@ class Vanished:
     given_up: str = ""
     exists: bool = False
     others: tuple[str, ...] = ()
+    cause: str = ""
 
     @property
     def sets(self) -> tuple[str, ...]:
@@ -186,8 +189,9 @@ def parse(content: bytes, file_path: str) -> SetFile:
         check(body, _NUMBERED)
         body = check(with_long_names(body), formats.SET)
         members = {name: Member(**member) for name, member in body["streams"].items()}
+        causes = body.get("vanished_causes") or {}
         vanished = {
-            name: Vanished(**{**one, "others": tuple(one.get("others") or ())})
+            name: Vanished(**{**one, "others": tuple(one.get("others") or ())}, cause=causes.get(name, ""))
             for name, one in (body.get("vanished") or {}).items()
         }
         _require_places({**members, **{name: Member("current") for name in vanished}})
@@ -280,6 +284,8 @@ def content_of(about: SetFile) -> bytes:
         body["merging"] = about.merging
     if about.vanished:
         body["vanished"] = {name: dataclasses.asdict(one) for name, one in sorted(about.vanished.items())}
+        causes = {name: cause for name, one in body["vanished"].items() if (cause := one.pop("cause"))}
+        body.update({"vanished_causes": causes} if causes else {})
     lines = (f"  {json.dumps(name)}: {json.dumps(_member_json(one))}" for name, one in sorted(about.streams.items()))
     streams = ("{\n" + ",\n".join(lines) + "\n }\n}\n").encode()
     body["backups"] = sum(one.status in ("current", "carried") for one in about.streams.values())

@@ -10,90 +10,100 @@ import dataclasses
 import typing as t
 
 from ..._base.notes import Note
-from ..._base.text import listing
-from ..._base.times import now
-from ..._nats.model import Json, StreamInfo, StreamState
-from ..checks.compare import is_missed
-from ..checks.recovery import Recovery
-from ..errors import InvalidBackupError
-from ..manifest import Manifest, load_manifest
+from ..._base.text import count, listing, moment
+from ..._base.times import SECOND, format_time, now, parse_ns
+from ..._nats.model import Json
+from ..._snapshot.verdict import Kind, Verdict
 from ..selection import Selector
-from .merge_log import Merges
-from .set_file import Vanished
+from .set_file import PURGED, UNKNOWN, Vanished
 from .sets import BackupSet
-from .stream_directory import directory_of
+
+#: Verdicts by stream and set.
+Verdicts = t.Mapping[tuple[str, str], Verdict]
+# A purge can be deliberate. So one that may be a loss in disguise protects its set only for this long.
+_PURGE_KEPT = 30 * 86400 * SECOND
+_KINDS = {PURGED: Kind.PURGED, UNKNOWN: Kind.UNKNOWN}
+
+
+def known_kind(gone: Vanished) -> Kind:
+    """What an entry says about its sets, for `Evidence.known`."""
+    return _KINDS.get(gone.cause, Kind.RECREATED)
 
 
 def vanished_streams(
     sets: t.Sequence[BackupSet],
     previous: BackupSet | None,
-    live: t.Mapping[str, StreamState | None],
+    live: t.Container[str],
     given_up: t.Sequence[str],
-    recovered: t.Container[tuple[str, str]] = (),
-    configs: t.Mapping[str, Json] | None = None,
-    merges: t.Callable[[str], Merges] = lambda _stream: (),
-    at: str = "",
+    verdicts: Verdicts,
 ) -> dict[str, Vanished]:
     """The vanished streams to note in the next set, after the set `previous`.
 
-    `live`: the states of the account's streams; `None` for one that did not answer. `recovered`: streams, each with
-    a set whose messages it has again. `given_up`: globs of losses that a person confirmed; their entries go with the
-    last set that has their backup. Until then, old pictures of the cluster can still name them.
-    `configs`, `merges`: the configurations and logged merges of the streams in `live`. `at`: the server time.
+    `live`: the account's streams. `given_up`: globs of losses that a person accepts. `verdicts`: a set without one
+    stays as it is, except that the last backup of a missing stream is protected.
     """
     if previous is None or previous.about is None:
         return {}
-    moment, there = now(), {one.name: one for one in sets}
+    at, there = now(), {one.name: one for one in sets}
     kept = {name: one.digest for name, one in previous.about.streams.items() if one.digest}
-    found: dict[str, Vanished] = {}
-    for name in {*previous.about.vanished, *kept}:
-        was, state, exists = previous.about.vanished.get(name), live.get(name), name in live
-        if was and state is not None:
-            was = was.without([one for one in was.sets if one not in there or (name, one) in recovered])
-        elif was and not (exists or was.given_up):
-            was = was.without([one for one in was.sets if one in there and not _is_missed(there[one], name, at)])
-        if was:
-            found[name] = dataclasses.replace(was, exists=exists)
-        info = None if state is None else StreamInfo((configs or {}).get(name, {}), state, "", answered_at=at)
-        if name not in kept or (exists and (info is None or not _lacks(previous, name, info, merges(name)))):
-            continue
-        if (name, previous.name) in recovered or not (exists or _is_missed(previous, name, at)):
-            continue
-        if was is None or was.given_up:
-            found[name] = Vanished(previous.name, moment, exists=exists)
-        elif all(kept[name] != _digest(there.get(one), name) for one in was.sets):
-            # It lost messages again, which came after the first loss.
-            others = dict.fromkeys((*was.others, previous.name))
-            found[name] = dataclasses.replace(found[name], others=tuple(others))
-    confirmed = Selector(found, given_up)
-    return {
-        name: dataclasses.replace(one, given_up=moment) if name in confirmed and not one.given_up else one
-        for name, one in sorted(found.items())
-        if not (one.given_up and one.set not in there)
-    }
+    names = sorted({*previous.about.vanished, *kept})
+    accepted, found = Selector(names, given_up), {}
+    for name in names:
+        gone, exists = previous.about.vanished.get(name), name in live
+        if gone and gone.given_up:
+            gone = _while_restorable(gone, name, sets)
+        elif gone:
+            ended = [one for one in gone.sets if _ends(gone, verdicts.get((name, one)), at)]
+            gone = gone.without([*ended, *(one for one in gone.sets if exists and one not in there)])
+        verdict = verdicts.get((name, previous.name))
+        is_lost = verdict.protects or verdict.may_mask_loss if verdict else not exists
+        if name in kept and is_lost:
+            cause = next((word for word, kind in _KINDS.items() if verdict and verdict.kind is kind), "")
+            if gone is None or gone.given_up:
+                gone = Vanished(previous.name, at, cause=cause)
+            elif all(kept[name] != _digest(there.get(one), name) for one in gone.sets):
+                # It lost messages again, which came after the first loss. The more serious cause counts.
+                cause = max(cause, gone.cause) if cause and gone.cause else ""
+                gone = dataclasses.replace(gone, others=tuple({*gone.others, previous.name}), cause=cause)
+        elif exists and name in accepted and (gone is None or gone.given_up):
+            gone = _accepted_purge(sets, previous, verdict, at, is_named=name in given_up) or gone
+        if gone:
+            confirmed = gone.given_up or (at if name in accepted else "")
+            found[name] = dataclasses.replace(
+                gone, exists=exists, given_up=confirmed, others=tuple(sorted(gone.others))
+            )
+    return found
+
+
+def _ends(gone: Vanished, verdict: Verdict | None, at: str) -> bool:
+    """Whether a verdict ends the protection of a set."""
+    if verdict is None or verdict.protects:
+        return False
+    return not (gone.cause == PURGED and verdict.is_loss and parse_ns(at) < parse_ns(gone.since) + _PURGE_KEPT)
+
+
+def _while_restorable(gone: Vanished, stream: str, sets: t.Sequence[BackupSet]) -> Vanished | None:
+    """An accepted entry moves to older sets as its own are pruned. Without it, the timeline would reopen the loss."""
+    if left := gone.without(set(gone.sets) - {one.name for one in sets}):
+        return left
+    older = (one for one in reversed(sets) if one.name < gone.set and (one.about is None or stream in one.streams))
+    return next((dataclasses.replace(gone, set=one.name, others=()) for one in older), None)
+
+
+def _accepted_purge(
+    sets: t.Sequence[BackupSet], previous: BackupSet, verdict: Verdict | None, at: str, *, is_named: bool
+) -> Vanished | None:
+    """The entry that accepts the purges of a stream. They have no entry of their own, because they protect no set."""
+    if verdict and verdict.is_loss:
+        return Vanished(previous.name, at, cause=PURGED)
+    # A glob accepts only what a run sees, or each of its streams would get an entry.
+    older = [one.name for one in sets if one.name < previous.name] if is_named else []
+    return Vanished(older[-1], at, cause=PURGED) if older else None
 
 
 def _digest(one: BackupSet | None, stream: str) -> str:
     member = one.about.streams.get(stream) if one and one.about else None
     return member.digest if member else ""
-
-
-def _manifest(one: BackupSet, stream: str) -> Manifest | None:
-    try:
-        return load_manifest(directory_of(one.path, stream))
-    except InvalidBackupError:
-        return None
-
-
-def _lacks(one: BackupSet, stream: str, info: StreamInfo, merges: Merges) -> bool:
-    """Whether a stream in this state is known to lack messages that its backup in a set has."""
-    manifest = _manifest(one, stream)
-    return manifest is not None and Recovery(manifest, info, merges).shows_loss
-
-
-def _is_missed(one: BackupSet, stream: str, at: str) -> bool:
-    manifest = _manifest(one, stream)
-    return manifest is None or is_missed(manifest, at)
 
 
 def unconfirmed(one: BackupSet | None) -> dict[str, Vanished]:
@@ -106,36 +116,46 @@ def vanished_json(vanished: t.Mapping[str, Vanished], advice: t.Mapping[str, str
     """Those that nobody has given up, as results have them. `advice`: on_conflict for the streams that exist."""
     return [
         {"stream": name, "set": one.set, "since": one.since, "exists": one.exists, "others": list(one.others)}
+        | ({"cause": one.cause} if one.cause else {})
         | ({"on_conflict": advice[name]} if advice and name in advice else {})
         for name, one in vanished.items()
         if not one.given_up
     ]
 
 
+def purge_note(stream: str, messages: int) -> Note:
+    """The warning of the first backup after a purge."""
+    text = f"stream {stream}: a purge or deletion has removed {count(messages, 'message')} of its previous backup."
+    return Note("stream_purged", text, stream=stream, messages=messages)
+
+
 def loss_notes(vanished: t.Mapping[str, Vanished]) -> list[Note]:
     """A warning for each stream that is gone, or went back."""
-    notes = []
-    for name, one in sorted(vanished.items()):
-        sets = listing(sorted({one.set, *one.others}), 5)
-        if one.exists:
-            text = (
-                f"stream {name} was rolled back or recreated. The lost messages are kept in {sets} until you "
-                "restore them or accept the loss with given_up."
-            )
-        else:
-            text = (
-                f"stream {name} no longer exists. Its last backup is kept in {sets} until you accept the loss with "
-                "given_up."
-            )
-        notes.append(Note("stream_went_back" if one.exists else "stream_deleted", text, cause="set_kept", stream=name))
-    return notes
+    return [_loss_note(name, one) for name, one in sorted(vanished.items())]
+
+
+def _loss_note(name: str, gone: Vanished) -> Note:
+    kept = f"kept in {listing(sorted(gone.sets), 5)} until"
+    if not gone.exists:
+        text = f"stream {name} no longer exists. Its last backup is {kept} you accept the loss with given_up."
+        return Note("stream_deleted", text, cause="set_kept", stream=name)
+    ending = "you restore them or accept the loss with given_up."
+    if gone.cause == PURGED:
+        end = moment(format_time(parse_ns(gone.since) + _PURGE_KEPT))
+        text = f"stream {name} was purged, or came back with part of its data. The messages are {kept} {end}, unless "
+        return Note("stream_purged", text + ending, cause="set_kept", stream=name)
+    if gone.cause == UNKNOWN:
+        text = f"stream {name} was recreated or restored, and nothing shows which. Its earlier messages are {kept} "
+        return Note("stream_went_back", text + ending, cause="unproven", stream=name)
+    text = f"stream {name} was rolled back or recreated. The lost messages are {kept} {ending}"
+    return Note("stream_went_back", text, cause="set_kept", stream=name)
 
 
 def lacking(one: BackupSet, selector: Selector) -> list[Note]:
     """A warning if messages of the selected streams were lost before this set, and are in older ones."""
     return [
         Note(
-            "stream_went_back",
+            "stream_purged" if gone.cause == PURGED else "stream_went_back",
             f"backup set {one.name} is missing messages that stream {name} had already lost. They are in set "
             f"{gone.set}.",
             cause="lost_before_set",

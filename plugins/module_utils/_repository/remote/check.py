@@ -43,13 +43,13 @@ from ..local.stream_directory import directory_of
 from ..local.vanished import vanished_json
 from ..manifest import FileDigest, Manifest
 from ..prune import Pin
-from ..repository import Stop, never
+from ..repository import Stop
 from . import layout
 from .evidence import VERIFIED, sha256
 from .history import CLOSED_SET, LastGood
 from .index import Files
 from .journal import Journal, marker_key, set_key
-from .outline import download, scratch_account
+from .outline import download, scratch_files
 from .pack_reader import all_frames
 from .packs import matches_name
 from .parallel import REQUESTS, read_each
@@ -242,15 +242,7 @@ class StoreReader(RepositoryReader):
             stored = (one for one in streams if one in source.index().streams)
             return read_each(functools.partial(self.repository.history.manifest, source), stored)
 
-        @contextlib.contextmanager
-        def files(stream: str, names: t.Sequence[str]) -> t.Iterator[str]:
-            wanted = [one for one in source.index().streams[stream] if one.name in names]
-            source.want(wanted)
-            with scratch_account(self._store.temp_path, self._account) as directory:
-                download(source, directory, wanted, never)
-                yield directory
-
-        return OpenedSet(source.backup_set, manifests, files, is_local=False)
+        return OpenedSet(source.backup_set, manifests, functools.partial(scratch_files, source), is_local=False)
 
     def _open(self, name: str, streams: t.Sequence[str] | None = None) -> list[str]:
         """The addresses of all or these backups in a set. Raises StoreError, InvalidBackupError."""

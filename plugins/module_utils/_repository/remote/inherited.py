@@ -17,16 +17,14 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.times import now
-from ..._nats.model import StreamInfo
-from ..._snapshot.errors import FormatError
+from ..._snapshot.states import State, time_ns
+from ..._snapshot.verdict import Evidence, Kind, Overlap, Question, judge
 from ..._store.place import StoreError, ignoring
 from ..._store.store import Store
-from ..checks.backup import inspect
-from ..checks.compare import advised, is_missed
-from ..checks.recovery import FindOverlap, Overlap, Recovery, time_range
+from ..checks.compare import advised, state_of
+from ..checks.evidence import FindOverlap, Stored, restores_since
 from ..errors import BackupError, InvalidBackupError
 from ..local import merge_log
-from ..local.chain import open_messages
 from ..local.set_file import Vanished
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
@@ -160,13 +158,11 @@ class Heir:
             stream, label = old.stream, f"{name}.{LOST}-{sha256(old.stream)[:32]}"
             lacks = not self.confirmed(stream) and (stream, name) not in self.recovered
             if lacks and (new := newest.get(stream)):
-                merges = merge_log.before_backup(logs.merges(stream), new)
-                info = StreamInfo(new.config, new.state, new.created, answered_at=new.finished_at)
-                recovery = Recovery(old, info, merges)
-                was_lost = stream in recorded or label in labels or recovery.shows_loss
-                lacks = was_lost and not recovery.is_complete(find_overlap)
+                known = Kind.RECREATED if stream in recorded or label in labels else None
+                lacks = _lacks(old, new, logs.merges(stream), known, find_overlap)
             elif lacks:
-                lacks = is_missed(old, max((one.finished_at for one in newest.values()), default=""))
+                at = max((time_ns(one.finished_at) for one in newest.values()), default=0)
+                lacks = judge(state_of(old), None, Evidence(at)).protects
             if lacks:
                 labels.write(label)
                 lost.append(stream)
@@ -197,25 +193,26 @@ class Heir:
         newest = _manifests(own) if names else {}
         for name in names:
             known = [stream for its_set, _slash, stream in remembered if its_set == name]
-            lost = self.lost_in(store, account, name, newest, functools.partial(_overlap, own), known, shard)
+            lost = self.lost_in(store, account, name, newest, functools.partial(_overlap, own, newest), known, shard)
             pairs += [f"{name}/{stream}" for stream in lost or () if stream in self.vanished]
             free += [name] if lost == [] else []
         remember(path, place, lost=pairs)
         return free
 
 
-def _overlap(own: BackupSet, old: Manifest) -> Overlap | None:
+def _lacks(old: Manifest, new: Manifest, log: merge_log.Merges, known: Kind | None, find: FindOverlap) -> bool:
+    """Whether the stream of the backup `new` lacks messages of the inherited backup `old`."""
+    before, after = state_of(old), state_of(new)
+    merges = merge_log.without_login(log, merge_log.place_in(new), new.account, after)
+    evidence = Evidence(after.read_ns, restores_since(before, merge_log.backup_id(old), merges), known)
+    if judge(before, after, evidence).wants & {Question.END, Question.COUNT}:
+        evidence = evidence._replace(overlap=find(before))
+    return judge(before, after, evidence).protects
+
+
+def _overlap(own: BackupSet, newest: t.Mapping[str, Manifest], before: State) -> Overlap | None:
     """Search the stream's backup in the local set `own`."""
-    backup, (first_ns, last_ns) = inspect(directory_of(own.path, old.stream), "none"), time_range(old)
-    count = latest = 0
-    try:
-        for message in open_messages(backup, backup.data).messages(payloads=False):
-            if message.time_ns > last_ns:
-                return Overlap(count, latest, message.sequence)
-            count, latest = count + (message.time_ns >= first_ns), message.time_ns
-    except (FormatError, FileNotFoundError):
-        return None
-    return Overlap(count, latest, backup.up_to + 1)
+    return Stored.at(state_of(newest[before.stream]), directory_of(own.path, before.stream)).overlap(before)
 
 
 def last_sets(holdings: StoredData, there: t.Sequence[str]) -> list[layout.StoredSet]:

@@ -92,6 +92,16 @@ def download(source: Source, directory: str, files: t.Iterable[FileDigest], stop
     return list(wanted)
 
 
+@contextlib.contextmanager
+def scratch_files(source: Source, stream: str, names: t.Container[str]) -> t.Iterator[str]:
+    """Yield a temporary directory with those files of a stream's backup."""
+    wanted = [one for one in source.index().streams[stream] if one.name in names]
+    source.want(wanted)
+    with scratch_account(source.store.temp_path, source.account) as directory:
+        download(source, directory, wanted, lambda: False)
+        yield directory
+
+
 def _lacking(directory: str, files: t.Iterable[FileDigest]) -> dict[str, FileDigest]:
     make_directories(directory)
     here = set(os.listdir(directory))

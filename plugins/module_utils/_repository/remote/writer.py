@@ -18,7 +18,7 @@ from ..._nats.model import StreamInfo
 from ..._store.age import recipients_of
 from ..._store.place import LOST, StoreError
 from ..._store.versions import Locks
-from ..checks.recovery import FindOverlap
+from ..checks.evidence import FindOverlap
 from ..content import Content, Reader, in_memory, stream_contents
 from ..errors import BackupError, InvalidBackupError
 from ..local.set_file import SetFile, content_of

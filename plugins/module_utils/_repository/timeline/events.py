@@ -13,9 +13,13 @@ from ..._base.text import count, listing, moment
 from ..._base.times import time_text
 from ..._nats.model import Json
 from ..._nats.normal import stream_changes
-from ..._snapshot.states import CLOCKS_NS, discontinuity, gained_older, remaining
-from .points import Absence, Durable, Point, Sighting
-from .removals import CAUSES, never_backed_up, removal
+from ..._snapshot import verdict as verdicts
+from ..._snapshot.purges import CAUSES
+from ..._snapshot.states import Durable, State
+from ..._snapshot.verdict import Evidence, Question, Verdict, judge
+from ..checks.evidence import is_urgent, restores_since
+from ..local.set_file import PURGED
+from .points import Absence, Point, Sighting
 
 Kind = t.Literal[
     "created",
@@ -28,6 +32,32 @@ Kind = t.Literal[
     "consumer_created",
     "consumer_deleted",
 ]
+#: The events that remove messages from a stream that goes on.
+_REMOVALS = ("purged", "reconfigured", "consumer_deleted")
+_COVERED = "The stream lost its latest messages, and new ones took their sequences."
+#: What the messages of two points have shown, by the keys of these points.
+Answers = t.Mapping[tuple[tuple[str, int], tuple[str, int]], Evidence]
+
+
+class Record(t.NamedTuple):
+    """A backup run has noted that a stream lacks messages of the set `name`. It saw the live stream.
+
+    `cause`: as in `Vanished`. `is_open`: the newest set still says so. `accepted_ns`: when a person accepted the loss.
+    """
+
+    name: str
+    cause: str
+    is_open: bool
+    accepted_ns: int
+
+
+class Doubt(t.NamedTuple):
+    """A question about the messages of two points. `is_urgent`: there are signs of a loss."""
+
+    earlier: Point
+    later: Point
+    question: Question
+    is_urgent: bool
 
 
 @dataclasses.dataclass
@@ -48,6 +78,13 @@ class Event:
     by: int = 0
     changes: t.Sequence[Json] = ()
     loss: t.Literal["", "open", "undone", "accepted", "gone"] = ""
+    #: There are recovery points between the two sightings that were not compared.
+    is_rough: bool = False
+
+    @property
+    def known(self) -> verdicts.Kind:
+        """What it says about the messages of the earlier sighting, for `Evidence.known`."""
+        return verdicts.Kind.PURGED if self.kind in _REMOVALS else verdicts.Kind.RECREATED
 
     @property
     def period(self) -> tuple[int, int]:
@@ -90,23 +127,31 @@ class Ambiguity:
 
 
 class Timeline:
-    """The `events` and `ambiguities` of one stream. `sightings`: the oldest first."""
+    """The `events` and `ambiguities` of one stream. `sightings`: the oldest first.
 
-    def __init__(self, sightings: t.Sequence[Sighting]) -> None:
+    `doubts` are the questions whose `answers` would make it more exact.
+    """
+
+    def __init__(
+        self, sightings: t.Sequence[Sighting], records: t.Sequence[Record] = (), answers: Answers | None = None
+    ) -> None:
+        self.sightings, self._records, self._answers = sightings, records, answers or {}
+        self.doubts: list[Doubt] = []
         self.events: list[Event] = []
         self.ambiguities: dict[str, Ambiguity] = {}
-        #: The points since the stream last got other content than by publishing.
-        self._points: list[Point] = []
+        #: The latest point, and the states since the stream last got other content than by publishing.
+        self._last: Point | None = None
+        self._states: list[State] = []
+        #: The first point after each restore.
+        self._restored: list[Point] = []
         self._consumers: t.Mapping[str, Durable] = {}
         # A consumer that did not respond to one backup is back in the next.
         self._last_seen = {
             (name, own.created): one.first_ns
             for one in sightings
             if isinstance(one, Point)
-            for name, own in (one.consumers or {}).items()
+            for name, own in (one.state.durables or {}).items()
         }
-        #: How many lost messages no backup has, so that no restore returns them.
-        self._never_backed_up = 0
         absent: list[Absence] = []
         for one in sightings:
             if isinstance(one, Absence):
@@ -114,100 +159,129 @@ class Timeline:
             else:
                 self._add_point(one, absent)
                 absent = []
-        self.newest = self._points[-1] if self._points and not absent else None
-        if absent and self._points:
-            self._add_absence(absent[0])
+        last_point = next((one for one in reversed(sightings) if isinstance(one, Point)), None)
+        self.newest = None if absent else last_point
+        if absent and last_point:
+            self._add_absence(last_point, absent[0])
             if absent[-1].replaced and not absent[0].replaced:
                 last = max(at for at, one in enumerate(absent) if not one.replaced)
                 text = "The stream was created again, and has no backup yet."
                 self._add(Event("recreated", absent[last], absent[last + 1], text))
 
+    def _judge(self, a: Point, b: Point, evidence: Evidence) -> Verdict:
+        """Compare two points, and note the questions that are worth reading messages for."""
+        logged = [one for one in b.merges if one.at <= b.state.read_ns]
+        found = self._answers.get((a.key, b.key), Evidence())
+        restores = restores_since(a.state, a.chain, logged)
+        evidence = evidence._replace(restores=restores, overlap=found.overlap, keys=found.keys)
+        verdict = judge(a.state, b.state, evidence)
+        # The backup run has asked the server about the end, and an ordinary purge is clear without an exact count.
+        needs_count = verdict.replaced or evidence.known or (found.keys and found.keys.vanished)
+        for question in verdict.wants & {Question.KEYS, *([Question.COUNT] if needs_count else [])}:
+            self.doubts.append(Doubt(a, b, question, is_urgent(verdict, evidence)))
+        return verdict
+
+    def _record(self, a: Point, later: Sighting) -> Record | None:
+        """What a backup run has noted about a loss between the two."""
+        if isinstance(later, Point) and (later.chain == a.chain and not (a.sets and later.sets)):
+            return None
+        end = later.set_names[0] if isinstance(later, Point) else later.set_name
+        return next((one for one in reversed(self._records) if a.set_names[0] <= one.name < end), None)
+
     def _add_point(self, b: Point, absent: t.Sequence[Absence]) -> None:
-        if not self._points:
+        a = self._last
+        if a is None:
             self._add_creation("created", absent[-1] if absent else None, b, "The stream was created.")
-        elif absent and (not absent[0].replaced or _continues(self._points[-1], b)):
-            self._add_absence(absent[0])
-            self._add_return(self._points[-1], absent[-1], b)
-        elif not self._add_break(self._points[-1], b):
-            self._add_changes(self._points[-1], b)
-        self._points.append(b)
+        else:
+            verdict = self._judge(a, b, Evidence(earlier=self._states))
+            # If the stream is back already, their comparison does not show the loss.
+            if absent and (not absent[0].replaced or (verdict.descends and not verdict.behind)):
+                self._add_absence(a, absent[0])
+                self._add_return(a, absent[-1], b, verdict)
+            else:
+                self._add_difference(a, b, verdict)
+        self._last = b
+        self._states.append(b.state)
 
     def _add_creation(self, kind: Kind, earlier: Sighting | None, b: Point, text: str, lost: int = 0) -> None:
         at = b.state.created if kind == "created" or (earlier and earlier.until_ns < b.state.created) else 0
         self._add(Event(kind, earlier, b, text, at, messages=lost))
-        self._points, self._consumers = [], {}
+        self._states, self._consumers = [], {}
+        self._restored += [b] if earlier else []  # a restore can look like a new stream
         self._add_consumers(earlier, b)
 
     def _add(self, event: Event) -> None:
         event.loss = "open" if event.messages or event.kind == "deleted" else ""
         self.events.append(event)
 
-    def _add_absence(self, absence: Absence) -> None:
-        a = self._points[-1]
+    def _add_absence(self, a: Point, absence: Absence) -> None:
         had = count(a.state.messages, "message")
         text = f"The stream was deleted with {had}."
         if absence.replaced:
             text = f"The stream was recreated or rolled back, and has no later backup yet. It had {had}."
         self._add(Event("recreated" if absence.replaced else "deleted", a, absence, text, messages=a.state.messages))
 
-    def _add_return(self, a: Point, absence: Absence, b: Point) -> None:
-        if _has_old_messages(a, b) or b.was_merged_after(a):
-            self._add_restore(absence, b)
+    def _add_return(self, a: Point, absence: Absence, b: Point, verdict: Verdict) -> None:
+        if verdict.descends and (verdict.replaced or verdict.kind is not verdicts.Kind.RECREATED):
+            self._add_restore(a, absence, b)
         else:
             self._add_creation("recreated", absence, b, "The stream was created again.")
-        self._note_undone(b)
 
-    def _add_break(self, a: Point, b: Point) -> bool:
-        """Whether `b` does not simply continue `a`."""
-        before, now = a.state, b.state
-        # A new mirror fills with old messages.
-        filled = a.config.get("mirror") and not before.messages
-        gained = not filled and gained_older(now, before, a.first_ns - CLOCKS_NS)
-        broken, renewed = not gained and discontinuity(now, before), now.created > max(before.created, a.first_ns)
-        if not (gained or broken or renewed or b.was_merged_after(a)):
-            return False
-        if not (_has_old_messages(a, b) or b.was_merged_after(a)):
-            had = count(before.messages, "message")
-            # If its sequences go on, only messages that its settings cannot have removed prove that it is a new stream.
-            if broken or removal(a, b, self._points).purged:
-                self._add_creation(
-                    "recreated", a, b, f"The stream was deleted with {had}, and created again.", before.messages
-                )
-            else:
-                self._add_creation(
-                    "recreated", a, b, f"The stream was restored, or deleted with {had} and created again."
-                )
-        elif broken:
-            lost = min(before.messages, max(before.last_seq - now.last_seq, 1))
-            text = f"The stream was rolled back from sequence {before.last_seq} to at most {now.last_seq}."
-            self._add_restore(a, b, "rolled_back", text, lost)
+    def _add_difference(self, a: Point, b: Point, verdict: Verdict) -> None:
+        """Add the events between two points that follow each other."""
+        record = self._record(a, b)
+        # The backup run could ask the server, so its note counts. Without one, it found no loss.
+        is_noted = record is not None and record.cause != PURGED
+        had, known_events = count(a.state.messages, "message"), len(self.events)
+        if verdict.kind is verdicts.Kind.RECREATED:
+            text = f"The stream was deleted with {had}, and created again."
+            self._add_creation("recreated", a, b, text, a.state.messages)
+        elif verdict.kind is verdicts.Kind.ROLLED_BACK:
+            text = f"The stream was rolled back from sequence {a.state.last_seq} to at most {b.state.last_seq}."
+            self._add_restore(a, a, b, "rolled_back", text if verdict.behind else _COVERED, verdict.lost)
+        elif verdict.kind is verdicts.Kind.INCOMPLETE:
+            text = f"The stream was lost with {had}, and only some were restored."
+            self._add_restore(a, a, b, "restored", text, verdict.lost)
+        elif not verdict.descends:
+            text = f"The stream was restored, or deleted with {had} and created again."
+            self._add_creation("recreated", a, b, text, a.state.messages if is_noted else 0)
+        elif is_noted:
+            self._add_restore(a, a, b, "rolled_back", _COVERED, max(verdict.lost, 1))
+        elif verdict.replaced:
+            self._add_restore(a, a, b)
+            self._add_purge(a, b, verdict)
         else:
-            self._add_restore(a, b)
-        self._note_undone(b)
-        return True
+            self._add_reconfiguration(a, b, a, verdict.removal.by_change)
+            self._add_purge(a, b, verdict)
+            self._add_consumers(a, b)
+        cause = verdict.hidden_by or (verdict.removal.cause if verdict.kind is verdicts.Kind.UNKNOWN else "")
+        if cause and not any(one.messages for one in self.events[known_events:]):
+            known = self.ambiguities.setdefault(cause, Ambiguity(cause, a.until_ns, 0, 0, a, b))
+            known.last_ns, known.messages = b.first_ns, known.messages + verdict.removal.messages
+            if a.state.messages - b.state.messages >= known.drop:
+                known.earlier, known.later = a, b
 
-    def _add_restore(self, earlier: Sighting, b: Point, kind: Kind = "restored", text: str = "", lost: int = 0) -> None:
+    def _add_restore(
+        self, a: Point, earlier: Sighting, b: Point, kind: Kind = "restored", text: str = "", lost: int = 0
+    ) -> None:
         text = text or f"A backup was restored or merged. The stream has {count(b.state.messages, 'message')}."
         at = b.state.created if earlier.until_ns < b.state.created else 0
         self._add(Event(kind, earlier, b, text, at, messages=lost))
-        self._add_reconfiguration(self._points[-1], b, earlier)
+        self._add_reconfiguration(a, b, earlier)
         self._add_consumers(earlier, b, restored=True)
-        self._points = []
+        self._states = []
+        self._restored.append(b)
 
-    def _add_changes(self, a: Point, b: Point) -> None:
-        went, known_events = removal(a, b, self._points), len(self.events)
-        self._add_reconfiguration(a, b, a, went.by_change)
-        if went.purged:
-            self._never_backed_up += never_backed_up(a, b)
-            # A purge up to a sequence can skip many that never had a message.
-            lost = min(went.purged, a.state.messages or went.purged)
-            self._add(Event("purged", a, b, _purge_text(a, b, lost, exact=lost == went.messages), messages=lost))
-        self._add_consumers(a, b)
-        if went.cause and not any(one.messages for one in self.events[known_events:]):
-            known = self.ambiguities.setdefault(went.cause, Ambiguity(went.cause, a.until_ns, 0, 0, a, b))
-            known.last_ns, known.messages = b.first_ns, known.messages + went.messages
-            if a.state.messages - b.state.messages >= known.drop:
-                known.earlier, known.later = a, b
+    def _add_purge(self, a: Point, b: Point, verdict: Verdict) -> None:
+        if verdict.kind is not verdicts.Kind.PURGED:
+            return
+        went = verdict.removal
+        # A purge up to a sequence can skip many that never had a message.
+        number = (
+            verdict.lost if verdict.replaced else max(verdict.lost, min(went.purged, a.state.messages or went.purged))
+        )
+        self._add(Event("purged", a, b, _purge_text(a, b, number, exact=number == went.messages), messages=number))
+        self.events[-1].loss = "open" if verdict.is_loss else "gone"
 
     def _add_reconfiguration(self, a: Point, b: Point, earlier: Sighting, lost: int = 0) -> None:
         changes = [
@@ -223,46 +297,54 @@ class Timeline:
 
     def _add_consumers(self, earlier: Sighting | None, b: Point, *, restored: bool = False) -> None:
         """`restored`: the consumers can have new creation times."""
-        if b.consumers is None:
+        if (consumers := b.state.durables) is None:
             return
         known, since = dict(self._consumers), earlier.until_ns if earlier else 0
         for name, was in list(known.items()):
-            now = b.consumers.get(name)
+            now = consumers.get(name)
             renewed = now and not restored and now.created > max(was.created, since)
             missing = now is None and not (was.created and self._last_seen[name, was.created] > b.first_ns)
             if missing or (renewed and now and (now.deliveries < was.deliveries or not was.deliveries)):
                 del known[name]
                 self._add(dataclasses.replace(_consumer_deletion(name, was, earlier, b), by=now.created if now else 0))
-        for name, now in b.consumers.items():
+        for name, now in consumers.items():
             if name not in known and (now.created or earlier):
                 preceding = earlier if now.created > since or not now.created else None
                 text = f"Consumer {name} was created."
                 self._add(Event("consumer_created", preceding, b, text, now.created, name))
-        self._consumers = {**known, **b.consumers}
+        self._consumers = {**known, **consumers}
 
-    def _note_undone(self, b: Point) -> None:
-        """After a restore. The messages of later purges that are still open are missing too."""
-        excused = self._never_backed_up
-        for event in reversed(self.events):
-            if event.loss != "open" or event.later is b or not isinstance(a := event.earlier, Point):
-                continue
-            continues = b.state.last_seq >= a.state.last_seq
-            reused = b.state.first_seq <= a.state.last_seq and b.state.first_ts > a.state.last_ts
-            is_back = continues and not reused and removal(a, b).purged <= excused
-            if is_back or b.has_merged(a) or not a.state.messages:
-                event.loss = "undone"
-            elif event.kind == "purged":
-                excused += event.messages
-
-    def settle(self, now_ns: int, accepted_ns: int) -> None:
-        """Close the losses that no restore would undo now, and those up to the time when a person accepted them."""
+    def settle(self, now_ns: int) -> None:
+        """Decide what has become of each loss by the server time `now_ns`."""
         for event in self.events:
             if event.loss == "open" and isinstance(a := event.earlier, Point):
-                missing = event.kind == "deleted" and not self.newest
-                if event.period[0] < accepted_ns:
-                    event.loss = "accepted"
-                elif not (missing or remaining(a.state, self.newest.state if self.newest else None, now_ns)):
-                    event.loss = "gone"
+                event.loss = self._fate(event, a, now_ns)
+
+    def _fate(self, event: Event, a: Point, now_ns: int) -> t.Literal["open", "undone", "accepted", "gone"]:
+        record = None if event.kind in _REMOVALS else self._record(a, event.later)
+        is_released = record is not None and not (record.is_open or record.accepted_ns)
+        evidence = Evidence(known=event.known, released=is_released)
+
+        def is_back(b: Point) -> bool:
+            verdict = self._judge(a, b, evidence)
+            # The unread points can have had more messages.
+            is_proven = not event.is_rough or (event.kind in _REMOVALS and not verdict.removal.messages)
+            return is_proven and not (verdict.is_loss if event.kind in _REMOVALS else verdict.protects)
+
+        later = [one for one in self._restored if one.first_ns >= event.later.first_ns and one is not event.later]
+        if not (record and record.is_open) and any(map(is_back, later)):
+            return "undone"
+        accepted = (one for one in self._records if one.accepted_ns)
+        if any(event.later.first_ns <= one.accepted_ns or (a.sets and a.set_names[1] <= one.name) for one in accepted):
+            return "accepted"
+        newest = judge(a.state, self.newest.state if self.newest else None, Evidence(now_ns))
+        if not (newest.retained or (newest.is_loss and event.kind == "deleted")):
+            return "gone"
+        # Its messages can also have expired, or their keys were written again. A backup run has seen the restore.
+        can_end = is_released or (event.kind == "purged" and self.newest is not event.later)
+        if can_end and self.newest and is_back(self.newest):
+            return "undone" if is_released else "gone"
+        return "open"
 
     def uncertain(self) -> t.Iterator[tuple[Sighting, Sighting]]:
         """The sightings around each event and each steep drop, the losses first. Points between them say more."""
@@ -272,18 +354,6 @@ class Timeline:
         for one in self.ambiguities.values():
             if 2 * one.drop > one.earlier.state.messages:
                 yield one.earlier, one.later
-
-
-def _has_old_messages(a: Point, b: Point) -> bool:
-    """Whether the stream has had messages from before an earlier point. Those of a mirror prove nothing."""
-    oldest = b.state.first_ts if b.state.messages else b.state.last_ts
-    renewed_mirror = b.config.get("mirror") and b.state.created > a.first_ns
-    return 0 < oldest <= max(a.state.last_ts, a.first_ns - CLOCKS_NS) and not renewed_mirror
-
-
-def _continues(a: Point, b: Point) -> bool:
-    """Whether a stream that was lost after `a` is back by `b`, so that their comparison would not show the loss."""
-    return _has_old_messages(a, b) and b.state.last_seq >= a.state.last_seq
 
 
 def _purge_text(a: Point, b: Point, lost: int, *, exact: bool) -> str:

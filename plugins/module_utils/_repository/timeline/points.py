@@ -11,128 +11,101 @@ import typing as t
 
 from ..._nats.model import Json, StreamState
 from ..._nats.unfinished import application_config
-from ..._snapshot.states import State, of_backup, time_ns
-from ..checks.compare import feeds_copy
-from ..local.merge_log import Merges, backup_id, before_backup
-from ..local.sets import in_ns
-from ..manifest import ConsumerRecord, Manifest
+from ..._snapshot.states import Durable, State, of_backup
+from ..checks.compare import state_of
+from ..local.merge_log import Merges, backup_id, place_in, without_login
+from ..manifest import Manifest
 from ..window import host_ahead
-
-# For manifests that do not have the server's max_payload. Few servers allow more.
-_LARGEST = 8 << 20
-
-
-class Durable(t.NamedTuple):
-    """A durable consumer. `created`: 0 if unknown. `reached`: the last stream sequence that it has passed."""
-
-    created: int
-    filters: object
-    deliveries: int
-    reached: int
-    pending: int
-    unacknowledged: int
-
-
-def durables(records: t.Iterable[ConsumerRecord]) -> dict[str, Durable]:
-    """The durable consumers of applications, by name."""
-    return {
-        one.name: Durable(
-            time_ns(one.created),
-            one.config.get("filter_subjects") or one.config.get("filter_subject"),
-            int(one.delivered["consumer_seq"]),
-            int(one.delivered["stream_seq"]),
-            one.num_pending,
-            one.num_ack_pending,
-        )
-        for one in records
-        if one.config.get("durable_name") and not feeds_copy(one.config)
-    }
 
 
 @dataclasses.dataclass(frozen=True)
 class Point:
     """A recovery point of a stream. Times are in nanoseconds of server time.
 
-    The stream had this state from `first_ns` to `until_ns`, and a restore to `recovery_ns` returns it. It was read no
-    later than `read_ns`. `consumers`: `None` if unknown. `largest`: the maximum size of a message.
+    The stream had this state from `first_ns` to `until_ns`, and a restore to `recovery_ns` returns it.
 
     `chain`: identifies the full backup. `number`: of the incremental backup after it. `sets`: the positions of the
-    first and the last opened set with it.
+    first and the last opened set with it, and `set_names` their names. A point that only the files of a chain have
+    gets the names of a later one.
     """
 
     first_ns: int
-    until_ns: int
     recovery_ns: int
-    read_ns: int
     state: State
-    subjects: int
     config: Json
-    consumers: t.Mapping[str, Durable] | None
-    largest: int
     chain: str
     number: int
+    #: See `place_in`.
+    place: str
+    #: Its files have exactly the messages of its state.
+    is_exact: bool
     sets: tuple[int, int] | None = None
+    set_names: tuple[str, str] = ("", "")
     #: See `host_ahead`.
     fast: int = 0
     #: The logged merges and restores that led to it. They show what its messages no longer can.
     merges: Merges = ()
 
+    @property
+    def until_ns(self) -> int:
+        return self.state.seen_ns
+
+    @property
+    def key(self) -> tuple[str, int]:
+        return self.chain, self.number
+
     @classmethod
     def of(cls, manifest: Manifest, logged: Merges) -> Point:
         """The last recovery point of a backup."""
-        at, config = manifest.recovery_ns, application_config(manifest.config)
+        at, config, place = manifest.recovery_ns, application_config(manifest.config), place_in(manifest)
+        state = state_of(dataclasses.replace(manifest, config=config), manifest.account)
         return cls(
             at,
             at,
-            at,
-            max(at, in_ns(manifest.finished_at)),
-            of_backup("", manifest.stream, manifest.state, {}, manifest.created, config),
-            manifest.state.num_subjects,
+            state,
             config,
-            durables(manifest.consumers) if manifest.with_consumers else None,
-            manifest.max_payload or _LARGEST,
             backup_id(manifest),
             manifest.chain["moments"] if manifest.chain else 0,
+            place,
+            manifest.exact and not manifest.suspect,
             fast=host_ahead(manifest),
-            merges=tuple(one for one in before_backup(logged, manifest) if one.backup),
+            merges=tuple(one for one in without_login(logged, place, manifest.account, state) if one.backup),
         )
+
+    def lasting(self, until_ns: int, **fields: t.Any) -> Point:
+        """The same, for a stream that was found unchanged until then."""
+        return dataclasses.replace(self, state=dataclasses.replace(self.state, seen_ns=until_ns), **fields)
 
     def earlier(
         self, number: int, at: int, config: Json, state: StreamState, consumers: t.Mapping[str, Durable] | None
     ) -> Point:
         """Another recovery point of the same chain."""
-        config = application_config(config)
-        own = dataclasses.replace(of_backup("", self.state.stream, state, {}, "", config), created=self.state.created)
-        config, consumers = (
-            self.config if config == self.config else config,
-            None if self.consumers is None else consumers,
+        config, last = application_config(config), self.state
+        own = dataclasses.replace(
+            of_backup(last.account, last.stream, state, last.consumers, "", config),
+            created=last.created,
+            durables=None if last.durables is None else consumers,
+            seen_ns=at,
+            read_ns=at,
+            max_payload=last.max_payload,
         )
-        times = dict.fromkeys(("first_ns", "until_ns", "recovery_ns", "read_ns"), at)
-        fields: Json = {"state": own, "subjects": state.num_subjects, "config": config, "consumers": consumers, **times}
-        return dataclasses.replace(self, number=number, sets=None, **fields)
-
-    def was_merged_after(self, earlier: Point) -> bool:
-        """Whether the merge log has a merge or restore between the two."""
-        return any(earlier.read_ns < one.at <= self.read_ns for one in self.merges)
-
-    def has_merged(self, earlier: Point) -> bool:
-        """Whether it says that all messages of an earlier point have returned since."""
-        until = max(earlier.state.last_ts, 1)
-        return any(
-            one.backup == earlier.chain and one.at > earlier.until_ns and one.complete_until >= until
-            for one in self.merges
+        config = self.config if config == self.config else config
+        return dataclasses.replace(
+            self, first_ns=at, recovery_ns=at, state=own, config=config, number=number, sets=None
         )
 
 
 class Absence(t.NamedTuple):
     """A backup set that lacks the stream at `first_ns`. A restore to `recovery_ns` selects that set.
 
+    `sets`: as in `Point`. `set_name`: the name of the first one.
     `replaced`: a stream of that name exists, but it lacks the earlier messages and has no backup yet.
     """
 
     first_ns: int
     recovery_ns: int
     sets: tuple[int, int]
+    set_name: str
     replaced: bool = False
 
     @property

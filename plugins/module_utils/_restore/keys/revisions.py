@@ -12,11 +12,11 @@ import typing as t
 
 from ..._nats.kv import prefix_of
 from ..._nats.subjects import matches
-from ..._snapshot.removal import NEVER, Rules, time_to_live
+from ..._snapshot.removal import NEVER, Rules, is_marker, time_to_live
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
 from .spool import Place, Spool
-from .value import Value, is_marker
+from .value import Value
 
 _THEN, _NOW = 0, 1
 _NOWHERE = (0, 0)

@@ -11,7 +11,7 @@ import re
 import typing as t
 
 from ..._base.times import ZERO, format_ns, parse_ns
-from ..._snapshot.removal import header
+from ..._snapshot.removal import header, is_marker
 
 TTL = b"Nats-TTL"
 # When a restored value was first written. See Value.dated.
@@ -68,13 +68,6 @@ class Value(t.NamedTuple):
         return all(
             _NAME.fullmatch(name) and is_text(text) and not set(text) & set(b"\r\n") for name, text in self.headers
         )
-
-
-def is_marker(block: bytes) -> bool:
-    """Whether a message with these headers says that its key is gone: deleted, purged, or removed by a limit."""
-    return bool(block) and (
-        header(block, "KV-Operation") in ("DEL", "PURGE") or bool(header(block, "Nats-Marker-Reason"))
-    )
 
 
 def operation(block: bytes) -> str:

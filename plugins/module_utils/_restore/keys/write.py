@@ -18,10 +18,10 @@ from ..._nats.kv import EXPECTED, IN_FLIGHT, WRONG_REVISION, prefix_of, write_su
 from ..._nats.model import StreamInfo
 from ..._nats.shapes import read_answer
 from ..._repository.errors import RestoreError
-from ..._snapshot.removal import Rules
+from ..._snapshot.removal import Rules, is_marker
 from .plan import Status
 from .revisions import Key, has_wildcard
-from .value import Value, is_marker
+from .value import Value
 
 # What deletes a key, and keeps its history.
 _DELETION = Value(((b"KV-Operation", b"DEL"),), b"")

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Finds out how a live stream is related to a backup: up to where both have the same messages.
+"""Finds the sequence up to which a live stream and its backup have the same messages, so that a merge can renumber.
 
-A message keeps its time through every restore, and times rise. So a live message that is younger than the whole backup,
-and has one of the backup's sequences, proves that the stream began again there.
+A verdict says whether sequences were used again. A merge also needs the exact place, and must refuse a backup of
+another stream. So it compares the messages themselves.
 """
 
 from __future__ import annotations
@@ -21,14 +21,16 @@ from ..._nats.model import StreamInfo
 from ..._nats.search import around
 from ..._nats.subjects import overlaps
 from ..._repository.checks.backup import Backup
+from ..._repository.checks.compare import state_of
+from ..._repository.checks.evidence import restores_since
 from ..._repository.errors import RestoreError
 from ..._repository.local.merge_log import Merges
 from ..._snapshot.batch import messages_of
 from ..._snapshot.ranges import Ranges
-from ..._snapshot.states import CLOCKS_NS, time_ns
+from ..._snapshot.states import CLOCKS_NS, of_backup, time_ns
 from ..._snapshot.v2.reader import Message
+from ..._snapshot.verdict import Evidence, Verdict, judge
 from ..job import RestoreJob
-from ..recover.recreated import same_birth
 from .log import is_protected
 from .stored import Stop, Stored
 
@@ -144,18 +146,22 @@ async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges
     if proven is False or (overlap and 0 < await _time_of(js, info, fork) < time_ns(backup.state.first_ts)):
         raise _other_stream(backup, info, "The two streams have different messages at the same sequences")
     forked = younger or info.last_seq < last
-    born = same_birth(backup.manifest.created if backup.manifest else "", info.created)
+    born = backup.manifest is not None and 0 < time_ns(backup.manifest.created) == time_ns(info.created)
     if not proven and (forked or not born):
         await _require_successor(js, backup, info, held.after(last))
     if forked:
         return History(Kind.SET_BACK if fork else Kind.CREATED_AGAIN, fork, last - fork)
-    # A mirror that was created again has the same messages, but its consumers have not seen the earlier ones.
-    continues = proven and not info.config.get("mirror")
-    # A merge or its rollback gives the same stream a new creation time.
-    old = (merges[-1].previous if merges else time_ns(info.created)) <= newest
-    if continues or born or old or any(one.backup == stored.id for one in merges) or merged_at(info.config) > newest:
-        return History(Kind.SAME, last)
-    return History(Kind.UNKNOWN, last)
+    return History(Kind.SAME if verdict_on(stored, info, merges).descends else Kind.UNKNOWN, last)
+
+
+def verdict_on(stored: Stored, info: StreamInfo, merges: Merges = ()) -> Verdict:
+    """Compare the live stream with the backup. `merges`: the stream's earlier ones."""
+    backup = stored.backup
+    created = backup.manifest.created if backup.manifest else ""
+    before = of_backup("", info.name, backup.state, {}, created, backup.config)
+    before = dataclasses.replace(before, seen_ns=_newest(backup))
+    evidence = Evidence(time_ns(info.answered_at), restores_since(before, stored.id, merges))
+    return judge(before, state_of(info), evidence)
 
 
 def _newest(backup: Backup) -> int:

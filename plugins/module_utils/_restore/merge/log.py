@@ -16,21 +16,23 @@ import functools
 import os
 import time
 
-from ..._backup.continuity import logged_merges
+from ..._backup.continuity import judge_live, logged_merges
 from ..._base.notes import Note
 from ..._base.threads import in_thread
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
-from ..._nats.model import StreamInfo
+from ..._nats.model import StreamInfo, is_queue
 from ..._repository.checks.backup import Backup
-from ..._repository.checks.recovery import removes_messages
+from ..._repository.checks.compare import state_of
 from ..._repository.local import merge_log, safety
 from ..._repository.local.merge_log import MergeRecord, Merges
 from ..._repository.local.set_file import Vanished
 from ..._repository.local.sets import LATEST
 from ..._repository.local.vanished import unconfirmed
 from ..._repository.repository import Repository
+from ..._snapshot.removal import Rules
 from ..._snapshot.states import CLOCKS_NS, time_ns
+from ..._snapshot.verdict import Kind
 from ..._store.place import StoreError
 from ..job import RestoreJob
 from .resume import other_set, repository_of, set_of
@@ -59,7 +61,7 @@ def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
         if note.cluster == merge_log.place_of(js)
     ]
     stored = [one for one in _log(job).read() if not one.plain]
-    return merge_log.in_effect((*_in_safety_backups(job), *rollbacks, *stored), own, info)
+    return merge_log.in_effect((*_in_safety_backups(job), *rollbacks, *stored), own, state_of(info))
 
 
 async def is_protected(job: RestoreJob) -> bool:
@@ -79,7 +81,7 @@ def kept_creation(job: RestoreJob, info: StreamInfo) -> bool:
     manifest = job.backup.manifest
     if manifest is None or manifest.created != info.created or info.last_seq <= job.backup.up_to:
         return False
-    merges = logged_merges(job.replaced.session, info, _log(job).read_if_possible())
+    merges = logged_merges(job.replaced.session, state_of(info), _log(job).read_if_possible())
     return any(one.backup == id_of(job.backup) and (one.complete_until or not one.plain) for one in merges)
 
 
@@ -97,23 +99,45 @@ def _of_restore(job: RestoreJob, info: StreamInfo) -> MergeRecord:
 
 
 async def note_restore(job: RestoreJob) -> None:
-    """Record a complete restore where the stream will not show it.
+    """Record a complete restore where the stream may not show it.
 
-    The messages of a protected backup can be gone again before the next backup, and an origin can have kept its
-    creation time. If the record cannot be written, that backup stays protected, and new messages are a conflict.
+    A queue or a bucket can have replaced all restored messages by the next backup, and then looks recreated. An origin
+    can have kept its creation time. If the record cannot be written, the next backup cannot tell a restore from a loss,
+    and new messages are a conflict.
     """
     backup = job.backup
-    # A drill, which places no sources, restores into a sandbox.
-    if not (backup.manifest and job.options.selection.everything and job.options.places_sources):
+    if not (backup.manifest and _is_complete(job)):
         return
     with contextlib.suppress(OSError, NatsError, StoreError):
-        protected = removes_messages(backup.config) and job.name == backup.stream and await is_protected(job)
-        if not (protected or (backup.format == "V2" and job.name in job.target.sourced)):
+        turns_over = is_queue(backup.config) or Rules.of(backup.config).max_msgs_per_subject > 0
+        is_needed = job.name == backup.stream and ((turns_over and backup.state.messages) or await is_protected(job))
+        if not (is_needed or (backup.format == "V2" and job.name in job.target.sourced)):
             return
         info = await job.replaced.session.js.stream_info(job.name)
-        if protected or info.created == backup.manifest.created:
-            record = _of_restore(job, info)
-            await _add(job, [dataclasses.replace(record, complete_until=record.at)])
+        if is_needed or info.created == backup.manifest.created:
+            await _note_complete(job, info)
+
+
+async def note_empty_merge(job: RestoreJob, info: StreamInfo) -> None:
+    """Record that the stream `info` lacks nothing of the backup, if the next backup or check would doubt that."""
+    manifest = job.backup.manifest
+    if not (manifest and _is_complete(job) and job.name == job.backup.stream):
+        return
+    with contextlib.suppress(OSError, NatsError, StoreError):
+        known = Kind.RECREATED if await is_protected(job) else None
+        records = await in_thread(lambda _stop: _log(job).read_if_listed())
+        if (await judge_live(job.replaced.session, manifest, info, records, known=known, thorough=False)).is_loss:
+            await _note_complete(job, info)
+
+
+def _is_complete(job: RestoreJob) -> bool:
+    """A drill, which places no sources, restores into a sandbox."""
+    return job.options.selection.everything and job.options.places_sources
+
+
+async def _note_complete(job: RestoreJob, info: StreamInfo) -> None:
+    record = _of_restore(job, info)
+    await _add(job, [dataclasses.replace(record, complete_until=record.at)])
 
 
 async def note_partial_restore(job: RestoreJob, info: StreamInfo) -> list[Note]:

@@ -20,10 +20,9 @@ from ..._nats.api import JetStream
 from ..._nats.errors import RequestTimeoutError
 from ..._nats.listing import is_only_a_name
 from ..._nats.metadata import last_merge, merged_at, without_note
-from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue
+from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue, removes_messages
 from ..._repository.checks.backup import Backup
-from ..._repository.checks.compare import DIFFERED, state_of
-from ..._repository.checks.recovery import removes_messages
+from ..._repository.checks.compare import DIFFERED
 from ..._repository.errors import RestoreError
 from ..._repository.expiry import Expiry
 from ..._repository.local.chain import chained, summed
@@ -32,7 +31,7 @@ from ..._repository.manifest import ConsumerRecord, SourceRecord, sequences
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.report import SnapshotConsumer, SnapshotReport
-from ..._snapshot.states import of_backup, remaining, time_ns, traits_of
+from ..._snapshot.states import time_ns, traits_of
 from ..job import RestoreJob
 from ..live.consumers import wait_for_consumers
 from ..model import with_options
@@ -40,7 +39,7 @@ from ..preflight.checks import check_shape
 from ..verify.missing import live_sequences
 from .choice import Choice, Question, choose_messages
 from .consumers import Consumers, Placed
-from .history import History, Kind, find_history
+from .history import History, Kind, find_history, verdict_on
 from .log import earlier_merges
 from .recopied import read_copies
 from .stored import Stored
@@ -107,9 +106,7 @@ class MergePlan:
     @property
     def is_obsolete(self) -> bool:
         """Whether retention would have removed all messages of the backup by now, even without a loss."""
-        backup, info = self.question.stored.backup, self.question.info
-        before = of_backup("", "", backup.state, {}, config=backup.config)
-        return not remaining(before, state_of(info), time_ns(info.answered_at))
+        return not verdict_on(self.question.stored, self.question.info).retained
 
     @property
     def _would_still_look_lost(self) -> bool:

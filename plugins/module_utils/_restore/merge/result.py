@@ -14,8 +14,7 @@ from ..._base import text
 from ..._base.notes import Kind as NoteKind
 from ..._base.notes import Note
 from ..._base.text import count
-from ..._nats.model import BUCKETS, Json, is_queue
-from ..._repository.checks.recovery import removes_messages
+from ..._nats.model import BUCKETS, Json, is_queue, removes_messages
 from ..._repository.results import RestoreResult
 from ..._snapshot.ranges import Ranges
 from .consumers import Span

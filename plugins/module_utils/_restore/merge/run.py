@@ -37,6 +37,7 @@ from ..renamed_bucket import renaming_of
 from ..selective import accepts_v2, notes_on_moment
 from . import guards, result
 from .live import MergedStream
+from .log import note_empty_merge
 from .plan import MergePlan, plan_merge
 from .stored import Stored, reading
 
@@ -70,6 +71,8 @@ async def plan_as_merge(
     if not plan.sends:
         guards.require_consent(merge, job)
         plan = plan.with_result(*await guards.notes_on_stranded(js, job, merge))
+        if not (job.check or merge.choice.removed):
+            await note_empty_merge(job, info)
         if merge.lost:
             # No message returns. As after every restore, the stream gets the consumers that it lacks.
             plan = dataclasses.replace(plan.with_result(status="would_finish"), action=Action.FINISH, status="finished")

@@ -21,7 +21,8 @@ from ..._repository.checks.compare import MARKER
 from ..._repository.errors import ConflictError, RestoreError
 from ..._repository.local.open_data import require_digest
 from ..._repository.results import RestoreResult
-from ..._snapshot.states import State, is_recreated, of_backup, time_ns
+from ..._snapshot.states import State, of_backup, time_ns
+from ..._snapshot.verdict import judge
 from ..job import RestoreJob
 from ..live.marker import marker_of
 from ..model import StrayCopy, Strays, wanted_config
@@ -39,7 +40,7 @@ def has_all(backup: State, copy: State) -> bool:
     """Whether a backup has the messages of a copy. A sequence keeps its time."""
     if not copy.messages:
         return True
-    if not (backup.first_seq <= copy.first_seq and copy.last_seq <= backup.last_seq) or is_recreated(copy, backup):
+    if not (backup.first_seq <= copy.first_seq and copy.last_seq <= backup.last_seq) or judge(backup, copy).reused:
         return False
     same_end = copy.last_seq < backup.last_seq or copy.last_ts == backup.last_ts
     return same_end and backup.messages >= copy.messages

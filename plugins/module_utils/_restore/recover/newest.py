@@ -59,7 +59,8 @@ def newest(repository: Repository, directory: str, streams: t.Sequence[str]) -> 
     directory, lost = whole.path if whole else directory, unconfirmed(whole)
     listed = [name for name, one in whole.streams.items() if one.digest] if whole else []
     selector = Selector({*names_in(directory), *listed, *lost}, streams)
-    older = {name: os.path.join(repository.path, one.set) for name, one in lost.items() if name in selector}
+    certain = ((name, one) for name, one in lost.items() if not one.cause)
+    older = {name: os.path.join(repository.path, one.set) for name, one in certain if name in selector}
     skipped = skipped_warnings(repository.skipped(whole.name), whole.name) if whole else ()
     return Newest(directory, selector, older, (*skipped, *selector.warnings("backup")))
 

@@ -13,7 +13,7 @@ import glob
 import os
 import typing as t
 
-from ..._backup.continuity import merged_since
+from ..._backup.continuity import judge_live
 from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.text import count
@@ -29,13 +29,12 @@ from ..._nats.offline import assigned_stream
 from ..._nats.pages import read_names
 from ..._nats.session import Session
 from ..._nats.unfinished import HOLD
-from ..._repository.checks.compare import DIFFERED, MARKER, advised, recovery_unfinished, went_back
-from ..._repository.checks.compare import state_of as state_of_stream
+from ..._repository.checks.compare import DIFFERED, MARKER, advised, by_states, recovery_unfinished
 from ..._repository.errors import BackupError
 from ..._repository.local import merge_log
 from ..._repository.local.held import DELETED, LEFT, RESTORED, Entry, Record, with_phase
 from ..._repository.manifest import ConsumerRecord, Manifest
-from ..._snapshot.states import is_stale_replica, time_ns
+from ..._snapshot.states import time_ns
 from ..account import AccountRestore, AccountRestoreOptions
 from ..downloads import Downloads
 from ..expiry import with_expired_consumers
@@ -128,6 +127,8 @@ class Recovery:
         self._recorded = HeldStreams(record, placement, check=check)
         #: Streams that a merge has rewritten since their backups.
         self._merged: set[str] = set()
+        #: The streams with a certain loss, each with the value of on_conflict that undoes it.
+        self._lost: dict[str, str] = {}
         self._verdicts: dict[str, Decision] = {}
         #: What the restores mean for other streams, and for the declarations of applications.
         self.warnings: list[Note] = []
@@ -148,9 +149,7 @@ class Recovery:
         self._known.update({name: manifest for name, (_set, manifest) in self._older.items() if name in live})
         results, empty = await self._sorted(live, silent)
         self._stale |= any(
-            is_stale_replica(state_of_stream(live[name]), state_of_stream(one))
-            for name, one in self._known.items()
-            if name in live
+            by_states(one, live[name]).stale_replica for name, one in self._known.items() if name in live
         )
         results += await self._restore(empty, live)
         results += await self._finish_interrupted()
@@ -203,23 +202,21 @@ class Recovery:
         repository = self._record.repository
         plain = self._directory(name) == repository.path
         log = merge_log.of_backup(path) if plain else repository.merge_logs.of(name)
-        if await merged_since(session, manifest, info, log):
+        records, target = log.read_if_possible(), merge_log.target_of(session.js, session.account, name)
+        verdict = await judge_live(session, manifest, info, records)
+        merges = merge_log.lineage(records, target, time_ns(info.created))
+        if verdict.merged or any(one.at > time_ns(manifest.started_at) and not one.plain for one in merges):
             self._merged.add(name)
-            return recreated.INTACT
-        merges = merge_log.lineage(
-            log.read_if_possible(), merge_log.target_of(session.js, session.account, name), info.created
-        )
-        if any(one.at > time_ns(manifest.started_at) for one in merges):
-            self._merged.add(name)
-        return recreated.compare_with_backup(manifest, info, merged=bool(merges))
+        if verdict.is_certain:
+            self._lost[name] = verdict.on_conflict
+        return recreated.status_of(verdict, manifest, info, has_merges=bool(merges))
 
     def _left(self, name: str, status: str, live: t.Mapping[str, StreamInfo]) -> Recovered:
         """The result for a stream that a person has to decide about."""
-        manifest, info, reason = self._known[name], live.get(name), _REASONS[status]
-        if info is None or not went_back(manifest, info):
+        how, reason = self._lost.get(name), _REASONS[status]
+        if how is None:
             return self._of(name, status, live, reason=reason)
         backup = f"{self._record.repository.address_of(self._directory(name))}/{name}"
-        how = advised(info.state, info.config, manifest)
         reason += f". {_MERGE.format(backup)}" if how == "merge" else ""
         return self._of(name, status, live, reason=reason, backup=backup, on_conflict=how)
 

@@ -17,8 +17,9 @@ from ..._base.times import parse_ns
 from ..._nats.metadata import merged_at
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.unfinished import HELD_SOURCES, HOLD, without_hold
-from ..._repository.checks.compare import HELD, went_back
+from ..._repository.checks.compare import HELD
 from ..._repository.manifest import ConsumerRecord, Manifest
+from ..._snapshot.verdict import Verdict
 
 #: A stream since its backup. RECREATED: created again, and still empty. BEHIND: recreated or set back, and written to
 #: since. INTACT: not behind its backup. OTHER: another stream of that name. ABSENT: it does not exist.
@@ -33,15 +34,15 @@ def same_birth(left: str, right: str) -> bool:
         return False
 
 
-def compare_with_backup(manifest: Manifest, live: StreamInfo | None, *, merged: bool = False) -> str:
-    """What happened to a stream since its backup: one of the words above. `merged`: a merge has created it."""
-    if live is None:
-        return ABSENT
+def status_of(verdict: Verdict, manifest: Manifest, live: StreamInfo, *, has_merges: bool) -> str:
+    """A verdict as one of the words above. `has_merges`: a merge has created the stream."""
+    if verdict.merged and not verdict.protects:
+        return INTACT
     # The time of creation does not outlast a merge, and earlier releases noted theirs in the stream.
-    merged |= merged_at(live.config) >= max(merged_at(manifest.config), 1)
-    if not (merged or same_birth(manifest.created, live.created)):
+    has_merges |= merged_at(live.config) >= max(merged_at(manifest.config), 1)
+    if not (has_merges or same_birth(manifest.created, live.created)):
         return OTHER
-    if live.state.last_seq >= manifest.state.last_seq and not went_back(manifest, live):
+    if not (verdict.behind or verdict.is_certain):
         return INTACT
     return BEHIND if live.state.last_seq else RECREATED
 

@@ -18,6 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CERTAIN_LOSSES
 
 from ..report import Draft, Json, Step, result_entry, sentence_of
 from . import accounts, cluster, files, given_up, loss, pods, records, restoring, strays, verdict
@@ -28,7 +29,7 @@ from .results import Finding, Picture
 from .variables import ClusterVariables
 
 #: Findings of a stream that has lost messages, or that no server has.
-LOSSES = ("stream_lost", "stream_recreated", "stream_behind", "stream_missing")
+LOSSES = (*CERTAIN_LOSSES, "stream_missing")
 _RESTORING = ("restore", "node_loss", "quorum_loss", "cluster_loss", "salvage")
 _PAUSE = 5.0
 #: The option sample_interval for a look that only compares.
@@ -36,8 +37,7 @@ BRIEF = 1.0
 SAVED_STATE = "the saved cluster state"
 STORED_RECORDS = "the saved cluster state and the accepted losses in the repository"
 #: Errors of a module that cannot use a picture.
-_UNUSABLE = ("invalid_picture", "newer_version")
-_RESTORABLE = ("stream_lost", "stream_recreated", "stream_behind")
+UNUSABLE = ("invalid_picture", "newer_version")
 _STALE_USAGE = "account_usage_stale"
 _AWAY = "stream_only_on_dead_server"
 #: Its account lists the stream, and no server has a copy.
@@ -82,7 +82,7 @@ def _known_on_host(ask: Ask, own: ClusterVariables, picture: str) -> tuple[Json,
     """The part of `known_before` that is in files, with the time of the picture."""
     directory, _slash, name = picture.rpartition("/")
     patterns = [name, given_up.FILE, *(f"{verb}-*.json" for verb in _RESTORING)]
-    options: Json = {"last_picture": None, "given_up": list(own["given_up"])}
+    options: Json = {"last_picture": None, "given_up": list(own.get("given_up", ()))}
     try:
         found = files.find(ask, {"paths": list({own["reports"], directory}), "patterns": patterns})
     except InputError as exc:
@@ -101,11 +101,11 @@ def _known_on_host(ask: Ask, own: ClusterVariables, picture: str) -> tuple[Json,
     return {**options, "last_picture": picture if taken else None}, max(taken, default=None), unread[:1]
 
 
-def backups_in(own: ClusterVariables) -> Json:
-    """Options of jetstream_cluster_info that compare the streams with the repository."""
+def backups_in(own: ClusterVariables, path: str = "") -> Json:
+    """Options of jetstream_cluster_info that compare the streams with the repository, or with a `path` in it."""
     if is_address(own["repository"]):
-        return {"place": own["repository"], **store_options(own)}
-    return {"backups": [own["repository"]]}
+        return {"place": path or own["repository"], **store_options(own)}
+    return {"backups": [path or own["repository"]]}
 
 
 def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
@@ -137,7 +137,7 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
     if result.get("error") == "set_not_found":
         options["place"], backups = None, {}
         result = poll(lambda: ask(CLUSTER_INFO, options), whole, tries)
-    if result.get("error") in _UNUSABLE and options["last_picture"] in (picture_path(own), own["repository"]):
+    if result.get("error") in UNUSABLE and options["last_picture"] in (picture_path(own), own["repository"]):
         warnings.append(f"Continued without the saved cluster state: {sentence_of(result)}")
         unchecked.append(verdict.not_checked(SAVED_STATE, sentence_of(result)))
         options["last_picture"] = None
@@ -185,13 +185,13 @@ def picture_of(ask: Ask, own: ClusterVariables) -> str | None:
     elif not file.get("exists"):
         return None
     tried = ask(CLUSTER_INFO, {"last_picture": path, "sample_interval": 0, **store_options(own)})
-    return None if tried.get("error") in _UNUSABLE else path
+    return None if tried.get("error") in UNUSABLE else path
 
 
 def missing(facts: ClusterFacts) -> list[Finding]:
     """The findings about streams that lack messages or have no live copy, by `compared` (roles/common)."""
     found = pods.with_pod_remedies(last_seen(facts).get("findings") or (), facts)
-    return [one for one in found if one["id"] in (*_RESTORABLE, _AWAY, _NOWHERE, *strays.STRAYS)]
+    return [one for one in found if one["id"] in (*CERTAIN_LOSSES, _AWAY, _NOWHERE, *strays.STRAYS)]
 
 
 def is_down(facts: ClusterFacts) -> bool:
@@ -232,7 +232,7 @@ def add_to_report(
     found, left = missing(facts), [*_left_broken(facts, about, planned=not claims), *unchecked]
     if not claims:
         planned = _objects(facts, report.get("plan") or (), result)
-        beside = [one for one in found if one["id"] in _RESTORABLE or one["objects"][0] not in planned]
+        beside = [one for one in found if one["id"] in CERTAIN_LOSSES or one["objects"][0] not in planned]
         created = _objects(facts, (one for one in report.get("plan") or () if one["step"] == "create"), result)
         warnings = [
             verdict.as_warning(one)
@@ -303,7 +303,11 @@ def _after_failure(facts: ClusterFacts, report: Draft, about: t.Collection[str])
 
 def restores_for(found: t.Iterable[Finding]) -> list[str]:
     """The commands that bring back what these findings call lost."""
-    return commands.restore_from({one["backup"]: one.get("on_conflict", "") for one in found if one.get("backup")})
+    by_time: dict[str, dict[str, str]] = {}
+    for one in (one for one in found if one.get("backup")):
+        by_time.setdefault(one.get("recovery_point", ""), {})[one["backup"]] = one.get("on_conflict", "")
+    newest_first = sorted(by_time, key=lambda at: (not at, at), reverse=True)
+    return [command for at in newest_first for command in commands.restore_from(by_time[at], before=at)]
 
 
 def last_seen(facts: ClusterFacts) -> Picture:
@@ -322,7 +326,7 @@ def _fail(report: Draft, found: t.Sequence[Finding], compared: Comparison, verb:
         *(result_entry("compare", one["objects"][0], "failed", one["detail"]) for one in found),
     ]
     report["details"] = {**report.get("details", {}), "missing": labels}
-    restores = restores_for(one for one in found if one["id"] in _RESTORABLE)
+    restores = restores_for(one for one in found if one["id"] in CERTAIN_LOSSES)
     nowhere = [
         f"# Start a server that matches the placement of {one['objects'][0]}, then: {commands.run('assess', {})}"
         for one in found

@@ -16,6 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_account_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_long_names
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import PURGES
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import server_time_of
 
 from . import accounts, loss
@@ -91,7 +92,8 @@ def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
     """The latest accepted loss of each stream, with its account ID, its sequence and its time.
 
     A loss without them counts up to the present end of the stream, and only against what is older than the picture.
-    Of a missing stream, only the acceptance of all its messages is kept.
+    Of a missing stream, only the acceptance of all its messages is kept. A purge is no loss after a sequence, so it has
+    an entry of its own.
     """
     index, resolved = accounts.of_cluster(cluster), cluster.get("given_up_ids") or {}
     ends = {(index.id_of(one["account"]), one["stream"]): one["last_seq"] for one in cluster["streams"]}
@@ -101,8 +103,10 @@ def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
         account, _between, rest = (one.strip() for one in label.rpartition(" > "))
         stream, *limits = (one.strip() for one in rest.split(" @ "))
         key = (resolved.get(label) or index.id_of(account), stream)
-        if key in ends or limits[:1] in ([], ["0"]):
-            until = limits[1] if len(limits) > 1 else now
-            found.append((until, key, limits[0] if limits else ends.get(key, 0)))
+        until = limits[1] if len(limits) > 1 else now
+        if key in ends and limits[:1] in ([], [PURGES]):
+            found.append((until, (key, PURGES), f"{key[0]} > {key[1]} @ {PURGES}"))
+        if (key in ends or limits[:1] in ([], ["0"])) and limits[:1] != [PURGES]:
+            found.append((until, (key, ""), up_to(*key, limits[0] if limits else ends.get(key, 0))))
     found.sort(key=lambda one: one[0])
-    return sorted({key: f"{up_to(*key, end)} @ {until}" for until, key, end in found}.values())
+    return sorted({kind: f"{label} @ {until}" for until, kind, label in found}.values())

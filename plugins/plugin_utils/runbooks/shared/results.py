@@ -117,6 +117,15 @@ class Finding(t.TypedDict, total=False):
     remedy: str
     backup: str
     on_conflict: str
+    recovery_point: str
+
+
+class Unproven(t.TypedDict):
+    """A stream that can have lost messages without a finding."""
+
+    account: str
+    stream: str
+    cause: str
 
 
 class Holding(t.TypedDict, total=False):
@@ -191,6 +200,7 @@ class Picture(Result, total=False):
     meta: Meta
     streams: list[Stream]
     findings: list[Finding]
+    unproven: list[Unproven]
     only_on_dead: list[Holding]
     stray_copies: list[StrayCopy]
     differing_replicas: list[StrayCopy]
@@ -371,6 +381,8 @@ class Event(t.TypedDict, total=False):
 
     account: str
     stream: str
+    event: str
+    cause: str
     to: str
     recovery_point: str | None
     messages: int

@@ -24,7 +24,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.definition import ConsumerDefinition, Definition
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import remaining, time_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import time_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.verdict import Evidence, judge
 
 from . import accounts, comparison, files, records, restoring
 from .loss import Key, LossFacts
@@ -87,7 +88,7 @@ def read_for_repair(ask: Ask, own: ClusterVariables, facts: LossFacts) -> Pictur
     facts["saved_streams"] = {}
     for one in map(of_entry, state.get("streams") or ()):
         account = facts["saved_streams"].setdefault(one.account, {})
-        account[one.stream] = {"last_seq": one.last_seq, "messages": remaining(one, None, now)}
+        account[one.stream] = {"last_seq": one.last_seq, "messages": judge(one, None, Evidence(now)).retained}
     return state
 
 

@@ -19,6 +19,7 @@ _MOST = 6
 _UNCHECKED = {
     "account_not_checked": "account {objects} ({detail})",
     "dead_server_holdings_unknown": "which streams of {objects} exist only on dead servers",
+    "loss_unproven": "whether {objects} lost messages (see assess)",
     "not_checked": "{objects} ({detail})",
     "only_one_account_seen": "the servers, the quorum and accounts other than {objects} (requires system account "
     "credentials)",

@@ -1,0 +1,127 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds evidence for a verdict in a repository: in its merge logs, and in the messages of its backups."""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+
+from ..._snapshot.errors import FormatError
+from ..._snapshot.removal import is_marker
+from ..._snapshot.states import State
+from ..._snapshot.verdict import Counts, Evidence, Keys, Overlap, Question, Restore, Verdict
+from ..._store.place import StoreError
+from ..errors import BackupError
+from ..local.chain import open_messages
+from ..local.merge_log import Merges
+from .backup import inspect
+
+if t.TYPE_CHECKING:
+    from ..._snapshot.batch import Batch
+
+#: Yields a directory with the files of a backup. It can download them.
+Files = t.Callable[[], t.ContextManager[str]]
+#: Finds the overlap with an earlier state, which can be slow. Returns `None` if the messages cannot be read.
+FindOverlap = t.Callable[[State], t.Optional[Overlap]]
+# Bytes of a backup that is worth reading: in any case, and if the counts suggest a loss.
+_SMALL, _LARGE = 16 << 20, 2 << 30
+# Each key takes about 60 bytes of memory.
+_MOST_KEYS = 2_000_000
+_UNREADABLE = (BackupError, FormatError, StoreError, OSError)
+
+
+def restores_since(before: State, backup: str, merges: Merges) -> list[Restore]:
+    """Those of the `merges` in effect that came after a state. `backup`: the `backup_id` of that state, if any."""
+    return [
+        Restore(
+            own=(own := bool(backup) and one.backup == backup),
+            # An earlier point of a chain has the same ID.
+            complete=own and one.complete_until >= max(before.last_ts, 1) and one.last_seq >= before.last_seq,
+            partial=own and one.recreated and not one.complete_until,
+            is_merge=not one.plain,
+            previous=one.previous,
+        )
+        for one in merges
+        if one.at > before.seen_ns
+    ]
+
+
+def is_urgent(verdict: Verdict, evidence: Evidence) -> bool:
+    """Whether the counts, or an earlier comparison, suggest a loss."""
+    return bool(verdict.is_loss or verdict.removal.purged or evidence.known)
+
+
+def is_worth_reading(state: State, *, urgent: bool) -> bool:
+    """Whether an answer justifies reading the backup with this state."""
+    return state.bytes <= (_LARGE if urgent else _SMALL) and state.subjects <= _MOST_KEYS
+
+
+class Stored(t.NamedTuple):
+    """The messages of a recovery point. `until_ns`: its time, if the chain in `files` has later points.
+
+    The methods return `None` if the backup cannot be read: it is damaged or gone, or the run lacks its key.
+    """
+
+    state: State
+    files: Files
+    until_ns: int | None = None
+
+    @classmethod
+    def at(cls, state: State, path: str) -> Stored:
+        """The last recovery point of the backup in a directory."""
+        return cls(state, lambda: contextlib.nullcontext(path))
+
+    def _batches(self) -> t.Iterator[Batch]:
+        with self.files() as path:
+            backup = inspect(path, "none")
+            backup.require_valid()
+            snapshot = open_messages(backup, backup.data, self.until_ns)
+            if not snapshot.knows_deleted:
+                raise BackupError("The snapshot can have deleted messages.")
+            # A V1 snapshot can also have messages that arrived during the backup.
+            yield from filter(
+                None, (one.between(self.state.first_seq, self.state.last_seq) for one in snapshot.batches())
+            )
+
+    def overlap(self, before: State) -> Overlap | None:
+        """Where the time range of an earlier state lies in it."""
+        start, inside, later, last, following = 1, 0, 0, (0, 0), (self.state.last_seq + 1, 0)
+        with contextlib.suppress(*_UNREADABLE):
+            for batch in self._batches():
+                older, newer = batch.during(None, before.first_ts - 1), batch.during(before.end_ns + 1, None)
+                start = older.last + 1 if older else start
+                last = batch.stamp(len(batch) - len(newer) - 1) if len(newer) < len(batch) else last
+                following = newer.stamp(0) if newer and not later else following
+                inside, later = inside + len(batch) - len(older) - len(newer), later + len(newer)
+            return Overlap(*last, *following, Counts(inside, start, self.state.last_seq - before.last_seq - later))
+        return None
+
+    def subjects(self) -> set[int] | None:
+        """The hashes of its subjects."""
+        with contextlib.suppress(*_UNREADABLE):
+            return {hash(one) for batch in self._batches() for one in batch.subjects}
+        return None
+
+    def keys(self, now: State, subjects: t.Container[int], at_ns: int) -> Keys | None:
+        """Its keys that a later state lacks. `subjects`: the hashes of that state's subjects."""
+        rules = [one.traits.rules for one in (self.state, now) if one.traits.rules]
+        has_value: dict[int, bool] = {}
+        with contextlib.suppress(*_UNREADABLE):
+            for batch in self._batches():
+                absent = batch.where(hash(one) not in subjects for one in batch.subjects)
+                for subject, one in zip(absent.subjects, absent.messages(payloads=False)):
+                    is_gone = is_marker(one.header) or any(each.expired(one, at_ns) for each in rules)
+                    has_value[hash(subject)] = not is_gone
+            return Keys(vanished := sum(has_value.values()), len(has_value) - vanished)
+        return None
+
+    def answer(self, question: Question, earlier: Stored, evidence: Evidence) -> Evidence:
+        """The evidence with the answer to a question about an `earlier` recovery point."""
+        if question is not Question.KEYS:
+            return evidence._replace(overlap=self.overlap(earlier.state))
+        subjects = self.subjects()
+        at_ns = max(evidence.at_ns, self.state.read_ns)
+        return evidence if subjects is None else evidence._replace(keys=earlier.keys(self.state, subjects, at_ns))

@@ -1,0 +1,65 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the live streams lack of their backups, for the runbooks that do not inspect the cluster anyway."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import (
+    CERTAIN_LOSSES,
+    POSSIBLE_LOSSES,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import NOT_COMPARED
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
+
+from ..report import Json
+from . import comparison
+from .modules import CLUSTER_INFO, Ask
+from .results import Finding, Picture
+from .variables import BaseVariables, ClusterVariables
+
+LOSSES = (*CERTAIN_LOSSES, *POSSIBLE_LOSSES)
+
+
+def comparer(ask: Ask, variables: BaseVariables) -> t.Callable[..., Picture]:
+    """Returns a function that compares the streams with the backups in a path, as `assess` does. It takes a login."""
+    own = t.cast("ClusterVariables", variables)
+    known, _unread = comparison.known_before(ask, own, comparison.picture_path(own))
+
+    def compare(path: str, login: Json | None, accounts: t.Sequence[object] = ()) -> Picture:
+        options = {**known, **comparison.backups_in(own, path), "accounts": accounts, "sample_interval": 0}
+        found = ask(CLUSTER_INFO, {**options, "streams": False}, login)
+        if found.get("error") in comparison.UNUSABLE and known["last_picture"]:
+            known["last_picture"] = None
+            return compare(path, login, accounts)
+        return found
+
+    return compare
+
+
+def of_streams(picture: Picture, account: str, own: BaseVariables) -> dict[str, list[Finding]]:
+    """The findings about the selected streams of an account, by stream."""
+    found: dict[str, list[Finding]] = {}
+    for one in picture.get("findings") or ():
+        for owner, _arrow, stream in (label.rpartition(" > ") for label in one["objects"]):
+            if owner == account:
+                found.setdefault(stream, []).append({**one, "objects": [f"{owner} > {stream}"]})
+    selector = Selector(found, own["streams"], own["exclude"])
+    return {stream: findings for stream, findings in found.items() if stream in selector}
+
+
+def describe_unproven(causes: t.Mapping[str, str]) -> str:
+    """The sentences about streams that can have lost messages without a finding. `causes`: by their labels."""
+    hidden = [label for label, cause in causes.items() if cause != NOT_COMPARED]
+    unseen = [label for label, cause in causes.items() if cause == NOT_COMPARED]
+    text = f" A purge can look like ordinary removal in {listing(hidden, 4)}." if hidden else ""
+    if unseen:
+        text += (
+            f" Only counts were compared for {listing(unseen, 4)}: ruling out a rollback needs a login that may get "
+        )
+        text += "messages."
+    return text

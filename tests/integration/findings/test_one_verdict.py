@@ -1,0 +1,281 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""One table of incidents, which a backup, a prune, the timeline and the cluster check must all judge alike."""
+
+import shutil
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.timeline import search
+
+from integration import rounds
+from integration.cluster import kit
+from integration.expect import fails, works
+from integration.reading.kit import Repository
+from servers import oracle
+
+BUCKET = {"max_msgs_per_subject": 1, "allow_rollup_hdrs": True, "deny_delete": True, "discard": "new"}
+CONFIGS = {"S": {}, "KV_b": BUCKET, "KV_h": {**BUCKET, "max_msgs_per_subject": 5}, "JOBS": {"retention": "workqueue"}}
+LOSSES = ("stream_lost", "stream_recreated", "stream_behind", "stream_purged", "stream_incomplete", "loss_unproven")
+
+
+class Scene(Repository):
+    """One stream with 20 messages on 20 subjects, and its backup in the set `first`."""
+
+    def begin(self, name, mode="full"):
+        self.name, self.mode = name, mode
+        self.create("OTHER", 1)
+        self.declare()
+        self.write(range(10))
+        self.server.stop()
+        shutil.copytree(self.server.store, self.home / "old disk")
+        self.server.start()
+        self.write(range(10, 20))
+        self.first = self.backup(mode)["set"]
+        self.original = self.contents()
+        return self
+
+    def declare(self):
+        self.create(self.name, **CONFIGS[self.name])
+        if self.name == "JOBS":
+            self.consumer("JOBS", "worker")
+
+    def write(self, keys, **options):
+        for key in keys:
+            self.publish(self.name, 1, key, **options)
+
+    def contents(self):
+        return {(one.subject, one.time_ns) for one in oracle.dump(self.server, self.name)}
+
+    def findings(self):
+        root = self.where["path"].removesuffix("/APP")
+        where = {"place": root, "identity_file": self.where["identity_file"]} if "://" in root else {"backups": [root]}
+        found = kit.run(
+            "cluster_info", self.server, sample_interval=0, accounts=kit.accounts(self.server, "APP"), **where
+        )
+        return [one for one in found["findings"] if one["id"] in LOSSES]
+
+    def open_losses(self):
+        return [one for one in self.events(self.name) if one["loss"] == "open"]
+
+    def keeps_first(self):
+        options = {name: one for name, one in self.where.items() if name != "identity_file"}
+        pruned = works("jetstream_backup_prune", {**options, "keep_last": 1}, check=True)
+        # A module that has run in this process still holds the sets that it read.
+        return any(one["set"] == self.first and "in use" not in one["reason"] for one in pruned["kept"])
+
+    def purge(self, **request):
+        self.ask(f"STREAM.PURGE.{self.name}", request or None)
+
+    def lose_store(self):
+        self.server.kill()
+        self.server.wipe()
+        self.server.start()
+        self.restore(set=self.first, streams=["OTHER"])
+        self.declare()
+
+    def empty_disk(self):
+        """As in a cluster, the stream keeps its creation time."""
+        self.server.kill()
+        shutil.rmtree(next(self.server.store.glob(f"jetstream/*/streams/{self.name}/msgs")))
+        self.server.start()
+
+    def old_disk(self):
+        self.server.kill()
+        shutil.rmtree(self.server.store)
+        shutil.copytree(self.home / "old disk", self.server.store)
+        self.server.start()
+
+    def hot_key(self, count=50):
+        self.publish(self.name, count, "hot")
+
+    def delete_keys(self, keys=range(5)):
+        self.write(keys, headers={"KV-Operation": "DEL"})
+
+    def compact(self, keys=range(5)):
+        for key in keys:
+            self.purge(filter=f"{self.name}.{key}")
+
+    def work(self, count=20):
+        assert len(rounds.take(self.server, "JOBS", "worker", count)) == count
+
+    def new_jobs_done(self):
+        self.publish("JOBS", 30)
+        self.work(30)
+
+    def delete(self):
+        rounds.delete(self.server, [self.name])
+
+    def bring_back(self, **options):
+        self.restore(set=self.first, streams=[self.name], **options)
+
+    def part(self):
+        self.bring_back(since="18")
+
+    def unlogged(self):
+        """As after a restore from another copy."""
+        shutil.rmtree(self.home / "repository" / "APP" / "merges")
+
+    def night(self):
+        return self.backup(self.mode)
+
+    def purge_one_key(self):
+        self.purge(filter=f"{self.name}.3")
+
+    def new_key(self):
+        self.write(["new"])
+
+    def overwrite_all(self):
+        self.write([*range(20), *range(20)])
+
+    def play(self, steps):
+        for step in steps.split():
+            getattr(self, step)()
+
+
+# The stream, what happens to it, the finding, and whether its set is protected.
+INCIDENTS = [
+    ("KV_b", "lose_store hot_key", "stream_recreated", True),
+    ("KV_b", "empty_disk hot_key", "stream_purged", True),
+    ("S", "old_disk hot_key", "stream_recreated", True),
+    ("JOBS", "lose_store new_jobs_done", "loss_unproven", True),
+    ("JOBS", "delete night part", "stream_incomplete", True),
+    ("JOBS", "delete night part unlogged", "loss_unproven", True),
+    ("S", "delete part unlogged", "stream_purged", None),
+    ("S", "purge", "stream_purged", False),
+    ("S", "purge_one_key hot_key", "stream_purged", False),
+    ("KV_b", "purge", "stream_purged", False),
+    ("KV_b", "purge_one_key", "stream_purged", False),
+    ("KV_h", "purge_one_key new_key", "stream_purged", False),
+    ("JOBS", "purge", "stream_purged", False),
+]
+ROUTINES = [
+    ("KV_b", "delete_keys"),
+    ("KV_b", "delete_keys compact"),
+    ("KV_b", "delete_keys night compact"),
+    ("KV_h", "delete_keys night compact hot_key"),
+    ("KV_b", "overwrite_all"),
+    ("JOBS", "work new_jobs_done"),
+    ("JOBS", "delete bring_back work new_jobs_done"),
+    ("KV_b", "delete bring_back overwrite_all"),
+    ("S", "delete bring_back hot_key"),
+]
+
+
+def named(value):
+    return value.replace(" ", "-") if isinstance(value, str) else None
+
+
+@pytest.mark.parametrize("mode", ["full", "incremental"])
+@pytest.mark.parametrize(("name", "steps", "word", "is_protected"), INCIDENTS, ids=named)
+def test_a_loss_is_reported_until_it_is_undone(make_server, tmp_path, name, steps, word, is_protected, mode):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name, mode)
+    scene.play(steps)
+    later = scene.contents()
+    assert [one["id"] for one in scene.findings()] == [word]
+    for _night in range(2):
+        scene.publish("OTHER", 1)
+        scene.night()
+        (finding,) = scene.findings()
+        (event,) = scene.open_losses()
+        # A restore from a V1 snapshot keeps the creation time on a single server, and then looks like a purge.
+        assert scene.keeps_first() == (scene.server.snapshot_format == "V2" if is_protected is None else is_protected)
+        assert (finding["id"], finding["backup"].split("/")[-2]) == (word, scene.first)
+    scene.restore(before=event["recovery_point"], streams=[name], on_conflict=event["on_conflict"])
+    assert scene.contents() == scene.original | later
+    assert scene.findings() == []
+    assert scene.night()["vanished"] == []
+    assert (scene.findings(), scene.open_losses(), scene.keeps_first()) == ([], [], False)
+
+
+@pytest.mark.parametrize("mode", ["full", "incremental"])
+@pytest.mark.parametrize(("name", "steps"), ROUTINES, ids=named)
+def test_routine_is_quiet(make_server, tmp_path, name, steps, mode):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name, mode)
+    scene.play(steps)
+    assert scene.findings() == []
+    scene.publish("OTHER", 1)
+    night = scene.night()
+    assert (night["vanished"], rounds.warned(night, "stream_purged")) == ([], [])
+    assert (scene.findings(), scene.open_losses(), scene.keeps_first()) == ([], [], False)
+
+
+@pytest.mark.parametrize(
+    ("steps", "words"),
+    [
+        ("purge_one_key", ["stream_purged"]),
+        ("delete_keys night compact", []),
+        ("lose_store hot_key", ["stream_recreated"]),
+    ],
+    ids=named,
+)
+def test_an_encrypted_store_gets_the_same_verdicts(make_server, tmp_path, steps, words):
+    scene = Scene(make_server(), "encrypted", tmp_path).begin("KV_b")
+    scene.play(steps)
+    assert [one["id"] for one in scene.findings()] == words
+    scene.night()
+    assert ([one["id"] for one in scene.findings()], len(scene.open_losses())) == (words, len(words))
+
+
+def test_the_only_backup_in_a_directory_is_not_overwritten_after_a_covered_rollback(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    options = {**scene.server.connection(), "stream": "S", "path": str(tmp_path / "S")}
+    works("jetstream_stream_backup", options)
+    scene.play("old_disk hot_key")
+    fails("jetstream_stream_backup", options, "stream_went_back", "force")
+
+
+def test_backup_given_up_accepts_a_purge_but_not_the_next_one(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.purge(keep=10)
+    assert len(rounds.warned(scene.night(), "stream_purged")) == 1
+    scene.backup(given_up=["S"])
+    assert (scene.findings(), scene.open_losses()) == ([], [])
+    scene.purge()
+    assert [one["id"] for one in scene.findings()] == ["stream_purged"]
+    scene.night()
+    assert ([one["id"] for one in scene.findings()], [one["messages"] for one in scene.open_losses()]) == (
+        ["stream_purged"],
+        [10],
+    )
+
+
+@pytest.mark.parametrize("kind", ["directory", "encrypted"])
+def test_the_largest_losses_are_exact_when_the_search_has_no_steps_left(make_server, tmp_path, monkeypatch, kind):
+    own, names = Repository(make_server(), kind, tmp_path), ["A", "B", "C"]
+    for name in names:
+        own.create(name, 1)
+    with own.following(interval=0.01) as saved:
+        for number in range(12):
+            for name in names:
+                own.publish(name, 1)
+            saved()
+            if number % 4 == 2:
+                own.ask(f"STREAM.PURGE.{names[number // 4]}")
+                saved()
+    monkeypatch.setattr(search._Effort, "of", lambda _streams: search._Effort(newest=1, samples=1, steps=0))
+    found = own.info()
+    losses = [one for one in found["timeline"] if one["loss"] == "open"]
+    assert [own.read(stream=one["stream"], before=one["recovery_point"])["count"] for one in losses] == [4, 8, 12]
+    assert rounds.warnings(found) == []
+
+
+def test_an_inexact_recovery_point_is_named_and_its_loss_stays_open(make_server, tmp_path, monkeypatch):
+    own = Repository(make_server(), "directory", tmp_path)
+    own.create("S", 1)
+    for _night in range(4):
+        own.publish("S", 1)
+        own.backup("full")
+    own.ask("STREAM.PURGE.S")
+    own.backup("full")
+    monkeypatch.setattr(search, "EXACT_LOSSES", 0)
+    monkeypatch.setattr(search._Effort, "of", lambda _streams: search._Effort(newest=2, samples=1, steps=0))
+    own.publish("S", 1)
+    own.backup("full")
+    found = own.info()
+    assert len(rounds.warned(found, "not_compared", cause="recovery_point_early")) == 1
+    own.restore(before=found["timeline"][-1]["recovery_point"], on_conflict="merge")
+    own.backup("full")
+    assert rounds.messages(own.server, "S") == 3
+    assert [one["loss"] for one in own.events("S") if one["loss"]] == ["open"]
