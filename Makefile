@@ -21,7 +21,7 @@ small-environment = python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m 
   "$$python" tests/tools/environment.py .cache/venv-$(1) tests/requirements/$(1).txt && wait
 
 .PHONY: help demo test test-ci test-full tiers lint format unit integration molecule generate docs build clean
-.PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin lifetime chaos histories quotas fuzz coverage mutants
+.PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin lifetime incidents chaos histories quotas fuzz coverage mutants
 .PHONY: bench bench-scale bench-large bench-check
 .PHONY: version changelog add-release requirements recordings record venv
 
@@ -113,6 +113,9 @@ twin: venv ## play random applications on twins, one of which is lost and restor
 lifetime: venv ## simulate 100 days of scheduled jobs with faults (LIFETIME_ARGS: --seeds, --help)
 	@$(RUN) -m lifetime $(LIFETIME_ARGS)
 	@$(if $(LIFETIME_ARGS),:,$(RUN) -m lifetime --traffic)
+
+incidents: venv ## judge the reports after random losses (INCIDENTS_ARGS: --seeds, --seed, --help)
+	@$(RUN) -m incidents $(INCIDENTS_ARGS)
 
 chaos: venv ## inject every fault into every operation (CHAOS=operations, answers or soak; CHAOS_ARGS=--help)
 	@$(RUN) -m chaos.$(or $(CHAOS),matrix) $(CHAOS_ARGS)

@@ -160,8 +160,9 @@ def run(call: Call, parent: Connection) -> None:
     os.environ.update(HOME=str(call.home), TMPDIR=str(call.home))
     tempfile.tempdir = None
     meter = Meter(call.fault)
-    module = importlib.import_module(f"{PLUGINS}.modules.{call.module}")
-    if any("://" in call.arguments.get(name, "") for name in ("path", "dest", "source")):
+    package = "ansible" if call.module.startswith("ansible.builtin.") else PLUGINS
+    module = importlib.import_module(f"{package}.modules.{call.module.rpartition('.')[2]}")
+    if any("://" in str(call.arguments.get(name)) for name in ("path", "dest", "source")):
         _watch_store(meter)
     else:
         _watch_directory(meter)

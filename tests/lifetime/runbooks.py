@@ -11,8 +11,9 @@ from __future__ import annotations
 import functools
 import importlib
 import itertools
+import json
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -38,7 +39,9 @@ _KEYWORDS = {
     "when",
     "failed_when",
     "changed_when",
+    "diff",
 }
+_GROUP = f"group/{_COLLECTION}jetstream"
 
 
 def _plugin(name: str) -> Any:
@@ -82,6 +85,16 @@ def _render(value: Any, templates: dict[str, Any], facts: dict[str, Any]) -> Any
     return list(found) if hasattr(found, "__next__") else found
 
 
+def _tasks(role: str, name: str) -> Iterator[dict[str, Any]]:
+    """The tasks of a file, with those that it imports from another role."""
+    for task in role_file(role, f"tasks/{name}"):
+        if imported := task.get("ansible.builtin.import_role"):
+            for one in _tasks(imported["name"].removeprefix(_COLLECTION), imported["tasks_from"]):
+                yield {**one, "vars": {**task.get("vars", {}), **one.get("vars", {})}}
+        else:
+            yield task
+
+
 def _run_task(task: dict[str, Any], facts: dict[str, Any], run_module: RunModule) -> Result:
     (module,) = task.keys() - _KEYWORDS
     templates, when = task.get("vars", {}), task.get("when", [])
@@ -91,8 +104,9 @@ def _run_task(task: dict[str, Any], facts: dict[str, Any], run_module: RunModule
         known = {**facts, **item}
         if not all(_render(f"{{{{ {one} }}}}", templates, known) for one in conditions):
             return {"skipped": True, **item}
-        login = _render(task.get("module_defaults", {}), templates, known).get(f"group/{_COLLECTION}jetstream", {})
-        result = run_module(module.removeprefix(_COLLECTION), {**login, **_render(task[module], templates, known)})
+        defaults = _render(task.get("module_defaults", {}), templates, known)
+        options = {**defaults.get(_GROUP, {}), **defaults.get(module, {}), **_render(task[module], templates, known)}
+        result = run_module(module.removeprefix(_COLLECTION), options)
         return {**result, **item, "failed": task.get("failed_when", result.get("failed", False))}
 
     if "loop" not in task:
@@ -102,8 +116,10 @@ def _run_task(task: dict[str, Any], facts: dict[str, Any], run_module: RunModule
     }
 
 
-def run(role: str, inventory: dict[str, Any], run_module: RunModule, *, check_mode: bool = False) -> Result:
-    """Run the steps of the role `common`. Returns the report."""
+def run(
+    role: str, inventory: dict[str, Any], run_module: RunModule, *, check_mode: bool = False, saves: bool = False
+) -> Result:
+    """Run the steps of the role `common`. Returns the report. `saves`: write it, and the files that later runs read."""
     engine, action, hooks, report = (
         _plugin(f"plugin_utils.runbooks.{name}") for name in ("engine", "action", "hooks", "report")
     )
@@ -112,11 +128,17 @@ def run(role: str, inventory: dict[str, Any], run_module: RunModule, *, check_mo
         module: str, options: Result, login: Result | None = None, *, check: bool = False, real: bool = False
     ) -> Result:
         given = {name: value for name, value in options.items() if value is not None}
+        if (
+            login is None
+            and not module.startswith("ansible.")
+            and not (_COLLECTION + module).startswith(action._OFFLINE)
+        ):
+            login = _render(main.get("module_defaults", {}), {}, facts).get(_GROUP)
         return run_module(
             str(module), {**(login or {}), **given, "_ansible_check_mode": (check or check_mode) and not real}
         )
 
-    defaults = role_file(role, "defaults/main")
+    defaults, main = role_file(role, "defaults/main"), role_file(role, "tasks/main")[0]
     options = role_file(role, "meta/argument_specs")["argument_specs"]["main"]["options"]
     facts = {**inventory, "omit": _OMIT, "inventory_hostname": "localhost", "ansible_check_mode": check_mode}
     facts = {**_render(defaults, defaults, facts), **facts}
@@ -127,11 +149,16 @@ def run(role: str, inventory: dict[str, Any], run_module: RunModule, *, check_mo
     facts["__common_plan"] = {**plan, "steps": steps, "paths": own, "seconds": own}
     facts["common_accounts"] = facts.get(f"{role}_accounts") or []
     failure = ""
-    for task in (task for step in steps for task in role_file(role, f"tasks/{step}")):
+    for task in (task for step in steps for task in _tasks(role, step)):
         result = facts[task.get("register", "_")] = _run_task(task, facts, ask)
         if result.get("failed"):
             failure = result["msg"]
             break
-    done = _render(role_file(role, "tasks/main")[0]["vars"]["common_done"], {}, facts) if steps else {}
+    done = _render(main["vars"]["common_done"], {}, facts) if steps else {}
     known = {**plan, "done": done, "failure": failure, "started_at": report.now(), "check_mode": check_mode}
-    return engine.finish(role, own, ask, known)[0]
+    found = engine.finish(role, own, ask, known)[0]
+    if saves and not check_mode:
+        stamp = found["finished_at"].replace("-", "").replace(":", "")
+        files = engine.files_to_keep(role, plan["facts"], plan["decision"])
+        run_module("runbook_write", {"files": {**files, f"{own['reports']}/{role}-{stamp}.json": json.dumps(found)}})
+    return found

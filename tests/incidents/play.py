@@ -1,0 +1,188 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plays the steps of one seed. After each, the tools report and are judged."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from lifetime.truth import rfc3339
+from servers.server import Server
+
+from . import reports
+from .draws import Case, Step
+from .host import ACCOUNT, Host
+from .judge import Judge
+from .reports import LOSS, Report
+from .truth import Messages, Truth
+from .world import RESETS, World
+
+_MERGE = {"restore_on_conflict": "merge"}
+#: How often an operator runs a tool again for more commands.
+_ROUNDS = 3
+
+
+class Play:
+    """`spare`: an empty server, for trial restores."""
+
+    def __init__(self, seed: int, case: Case, spare: Server, home: Path, log: Callable[[str], None]) -> None:
+        self._case, self._spare, self._rng = case, spare, random.Random(f"details {seed}")
+        self.world = World(case, spare.version, home, self._rng)
+        self.host = Host(case, self.world.endpoint, home, log)
+        self._stream, self._truth = self.world.app.stream, Truth(self.world.app.limits)
+        self._label = f"{ACCOUNT} > {self._stream}"
+        self.judge = Judge(self._truth, self._label)
+        #: The last report of each tool, unless the stream has changed since.
+        self._said: dict[str, Report] = {}
+
+    def step(self, step: Step) -> None:
+        name, options = step.name, step.options
+        said, self._said = self._said, {}
+        if name in ("undo", "accept"):
+            self._said = said
+        if name in ("backup", "undo", "accept", "restore", "mend_meta_file"):
+            getattr(self, f"_{name}")(**options)
+        elif hasattr(self.world.app, name):
+            self._traffic(name, **options)
+        else:
+            self._incident(name, **options)
+        for tool in ("assess", "history", "restore"):
+            # Without a backup, only assess has anything to compare.
+            if tool not in self._said and (tool == "assess" or self._truth.sets):
+                self._look(tool)
+
+    def _traffic(self, name: str, **options: Any) -> None:
+        purged = self.world.traffic(name, **options)
+        self._truth.traffic(self.world.read(), purged)
+
+    def _incident(self, name: str, writes: int = 0, hot: bool = False) -> None:
+        existed = self._truth.live.exists
+        if name != "replace":
+            getattr(self.world, name)()
+        elif self._truth.sets:
+            chosen = self._rng.choice(list(self._truth.sets))
+            self.host.restore({**self._selection(), "restore_set": chosen, "restore_on_conflict": "replace"})
+        seen = self.world.read()
+        self._truth.incident(name, seen, always=name in RESETS or seen.exists != existed)
+        if writes:
+            self._traffic("write", count=writes, hot=hot)
+
+    def _selection(self) -> dict[str, Any]:
+        return {"restore_account": ACCOUNT, "restore_streams": [self._stream]}
+
+    def _look(self, tool: str, variables: dict[str, Any] | None = None) -> Report:
+        if tool == "backup":
+            return self._backup(variables)
+        state = self.host.saved_state()
+        check = tool == "restore" or (tool == "assess" and not (self._case.saves_state or variables))
+        self._said[tool] = report = self.host.run(tool, _MERGE if tool == "restore" else variables, check=check)
+        self.judge.report(tool, report)
+        if state != self.host.saved_state():
+            self._truth.saved = self._truth.live
+        return report
+
+    def _backup(self, variables: dict[str, Any] | None = None) -> Report:
+        truth = self._truth
+        report = self.host.run("backup", variables)
+        self._said = {"backup": report}
+        self.judge.report("backup", report)
+        if truth.live.unreadable:  # the snapshot can make the server drop the corrupt message, and its neighbours
+            truth.incident("flip_bit", self.world.read())
+        before, names = truth.restorable(), self.host.sets()
+        sets = {name: truth.sets.get(name, frozenset()) for name in names}
+        if names:
+            newest = names[-1]
+            restored = sets[newest] or self.host.content(newest, self._stream, self._spare)
+            self.judge.backup_set(report, self.host.run("verify"), restored)
+            sets[newest] = frozenset() if isinstance(restored, str) else restored
+        truth.backed_up(sets)
+        if self._case.prunes:
+            self.judge.prune(before)
+        return report
+
+    def _commands(self, tool: str, report: Report) -> list[dict[str, Any]]:
+        """The restores that a report leads to. A merge that has planned something is run without --check."""
+        return reports.restores(report) or ([_MERGE] if reports.plans(report, self._label) else [])
+
+    def _run_restores(self, commands: list[dict[str, Any]]) -> tuple[Messages, Report]:
+        """Returns the messages that they have destroyed, and the last report."""
+        done = [self.host.restore(one) for one in commands]
+        self._said = {}
+        return self._truth.restored(self.world.read()), done[-1]
+
+    def _undo(self, first: str) -> None:
+        """Follow the commands of the first tool that reports a loss."""
+        if not self._truth.incidents:
+            return
+        if first == "backup" and first not in self._said:
+            self._backup()
+        for tool in dict.fromkeys((first, "assess", "history", "restore")):
+            report = self._said.get(tool) or self._look(tool)
+            if reports.claim(report, self._label) == LOSS:
+                self._follow(tool, report)
+                return
+
+    def _follow(self, tool: str, report: Report) -> None:
+        truth, destroyed, followed = self._truth, frozenset(), []
+        wanted = {one: cause for one, cause in self.judge.due(tool).items() if one in truth.restorable()}
+        last = report
+        for _round in range(_ROUNDS):
+            commands = [one for one in self._commands(tool, report) if one not in followed]
+            if not commands:
+                break
+            followed += commands
+            gone, last = self._run_restores(commands)
+            destroyed |= gone
+            if not wanted.keys() & truth.missing().keys():
+                break
+            report = self._look(tool)
+        undone = self.judge.undo(tool, wanted, destroyed, last["sentence"])
+        if undone and followed and not reports.has_failed(last) and not truth.restorable():
+            truth.undone()
+
+    def _accept(self) -> None:
+        """Accept the loss with the command of assess, and with that of backup if it still prints one."""
+        accepted = False
+        for tool in ("assess", "backup") if self._truth.incidents else ():
+            # Between the two commands, either tool may know of the acceptance or not.
+            report = self.host.run(tool, check=True) if accepted else self._said.get(tool) or self._look(tool)
+            command = reports.acceptance(report, self._label)
+            if command:
+                done = self.host.run(*command)
+                self.judge.acceptance(tool, done["sentence"] if reports.has_failed(done) else "")
+                accepted = True
+            elif reports.calls_lost(report, self._label):
+                self.judge.acceptance(tool, f"It prints no command: {report['sentence']}")
+        if accepted:
+            self._truth.accept()
+            self._backup()
+
+    def _restore(self, part: str, copy: bool) -> None:
+        """The operator's own merge of the set with the most lost messages: all or a part, perhaps from a copy."""
+        truth = self._truth
+        if not (lost := truth.restorable().keys()):
+            return
+        name = max(truth.sets, key=lambda one: len(lost & truth.sets[one]))
+        middle = sorted(lost & truth.sets[name])[len(lost & truth.sets[name]) // 2]
+        variables = {**self._selection(), **_MERGE, "restore_set": name}
+        variables |= {"restore_options": {part: rfc3339(middle.time_ns)}} if part else {}
+        variables |= {"restore_repository": str(self.host.copy())} if copy else {}
+        destroyed, last = self._run_restores([variables])
+        self.judge.undo("restore", {}, destroyed, last["sentence"])
+        truth.incidents.append("restore")
+
+    def _mend_meta_file(self) -> None:
+        """The operator first tries the restores, which must not cost a message that is still on the disk."""
+        truth, last = self._truth, ""
+        wanted = {one: cause for one, cause in truth.missing().items() if cause == "empty_meta_file"}
+        if truth.sets and wanted:
+            for one in reports.restores(self.host.run("assess", check=True)) or [self._selection()]:
+                last = self.host.restore(one)["sentence"]
+        self.world.mend_meta_file()
+        destroyed = truth.restored(self.world.read())
+        if self.judge.undo("restore", wanted, destroyed, last):
+            truth.incidents.remove("empty_meta_file")
