@@ -36,6 +36,7 @@ _INCIDENTS = {
     "flip_bit": 1.5,
     "replace": 1.5,
 }
+_EMPTYING = ("delete_stream", "lose_disk")
 _RESPONSES = {"undo": 5, "accept": 1.5, "restore": 2, "": 2}
 #: The chances of a backup before an incident, and between it and the response.
 _HABITS = {(1, 0): 3, (1, 1): 2, (0, 1): 2, (0.5, 0.5): 3, (0, 0): 0.5}
@@ -85,6 +86,8 @@ def _incidents(rng: random.Random, kind: str, replicas: int) -> dict[str, float]
     weights = dict(_INCIDENTS)
     if kind in (*BUCKETS, "objects"):
         del weights["delete_message"]  # buckets deny it
+    if kind == "bucket":
+        weights["lose_disk"] = 8  # overwrites soon hide it
     if kind == "aged_bucket":
         weights["purge_subject"] = 25  # what leaves it aged
     if replicas:
@@ -123,9 +126,9 @@ def draw(seed: int) -> Case:
             steps += [Step(incident), *perhaps(between, backup), Step("mend_meta_file")]
             continue
         # Nobody may look before the application has carried on.
-        writes = rng.choice((5, 50, 150)) if rng.random() < busy else 0
+        writes = rng.choice((5, 50, 150)) if rng.random() < (0.7 if incident in _EMPTYING else busy) else 0
         steps.append(Step(incident, {"writes": writes, "hot": rng.random() < 0.6}))
         steps += [*perhaps(busy / 3, _traffic(rng, kind)), *perhaps(between, backup), *_response(rng)]
     steps += perhaps(steps[-1] != backup, backup)
     mode = "incremental" if rng.random() < (0.9 if aged else 0.4) else "full"
-    return Case(kind, replicas, mode, rng.random() < (0.15 if aged else 0.4), rng.random() < 0.6, tuple(steps))
+    return Case(kind, replicas, mode, rng.random() < (0.15 if aged else 0.5), rng.random() < 0.6, tuple(steps))

@@ -73,8 +73,8 @@ class Host:
     def restore(self, variables: dict[str, Any]) -> Report:
         """Run a restore. If it only plans, run the confirmation that it prints."""
         report = self.run("restore", variables)
-        if report["outcome"] == "planned":
-            report = self.run("restore", {**variables, **reports.restores(report)[0]})
+        for confirmed in reports.restores(report)[:1] if report["outcome"] == "planned" else ():
+            report = self.run("restore", {**variables, **confirmed})
         return report
 
     def saved_state(self) -> int:

@@ -44,7 +44,9 @@ class Judge:
         #: By tool, verdict, and whether the tool had a loss to report.
         self.counts = collections.Counter[tuple[str, str, bool]]()
         self.findings: list[Finding] = []
-        self._assess_said = CLEAR
+        #: What the last report of each tool said, and what it had to report.
+        self._said: dict[str, str] = {}
+        self._due: dict[str, dict[Message, str]] = {}
 
     def _record(self, tool: str, verdict: str, *, due: bool, cause: str = "", detail: str = "") -> str:
         self.counts[tool, verdict, due] += 1
@@ -52,7 +54,7 @@ class Judge:
             self.findings.append(Finding(tool, verdict, cause, detail))
         return verdict
 
-    def due(self, tool: str) -> dict[Message, str]:
+    def _provable(self, tool: str) -> dict[Message, str]:
         """The lost messages that a tool has the evidence to report."""
         truth = self._truth
         lost = truth.restorable()
@@ -70,13 +72,12 @@ class Judge:
 
     def report(self, tool: str, report: Report) -> str:
         """Judge a report of backup, assess, history or a merge in check mode, before `truth` has any new set."""
-        truth, said, lost = self._truth, reports.claim(report, self._label), self.due(tool)
+        truth, said, lost = self._truth, reports.claim(report, self._label), self._provable(tool)
         told = f"{report['sentence']} {sorted(reports.codes(report, self._label))}"
-        if tool == "assess":
-            self._assess_said = said
         if tool == "backup" and said == CLEAR and lost and set(lost.values()) <= _PURGES:
             # A backup does not list the streams in which a purge looks like ordinary removal. assess does.
-            said = UNSURE if self._assess_said == UNSURE else said
+            said = UNSURE if self._said.get("assess") == UNSURE else said
+        self._said[tool], self._due[tool] = said, lost
         if "empty_meta_file" in truth.missing().values() and reports.calls_lost(report, self._label):
             return self._record(tool, FALSE_ALARM, due=True, cause="the messages are on the disk", detail=told)
         if lost and said == CLEAR:
@@ -86,7 +87,9 @@ class Judge:
             # A merge was asked for. It may return what the application removed, or a loss that was accepted.
             if not truth.live.exists or truth.newest - truth.live.messages:
                 return self._record(tool, AGREED, due=False)
-        fails = reports.has_failed(report) and truth.live.exists and truth.newest >= truth.live.messages > frozenset()
+        # A merge may refuse a set that lacks the stream, or has more than the stream's limits can take.
+        may_fail = tool == "restore" and not (truth.newest and truth.newest <= truth.live.messages)
+        fails = reports.has_failed(report) and not may_fail
         if not truth.incidents and (said == LOSS or fails):
             return self._record(tool, FALSE_ALARM, due=False, cause="no open loss", detail=told)
         return self._record(tool, UNSURE if said == UNSURE else AGREED, due=bool(lost))
@@ -95,8 +98,9 @@ class Judge:
         """Judge the newest set by what a client reads after its restore, or by the error of that restore."""
         truth, verified = self._truth, reports.claim(verify, self._label)
         if isinstance(restored, str):
-            verdict = FALSE_CLEAR if verified == CLEAR or not reports.has_failed(verify) else AGREED
-            self._record("verify", verdict, due=True, cause="does not restore", detail=restored)
+            for tool, report in (("backup", backup), ("verify", verify)):
+                verdict = AGREED if reports.has_failed(report) else FALSE_CLEAR
+                self._record(tool, verdict, due=True, cause="does not restore", detail=restored)
             return
         live, flipped = truth.live.messages, {one for one, cause in truth.missing().items() if cause == "flip_bit"}
         lacks, extra = truth.keep(live) - restored, truth.keep(restored) - live
@@ -121,11 +125,18 @@ class Judge:
         detail = f"It deleted the only backup of {len(gone)} lost messages."
         self._record("prune", FALSE_CLEAR if gone else AGREED, due=bool(protected), cause=_causes(gone), detail=detail)
 
+    def promised(self, tool: str) -> dict[Message, str]:
+        """The messages that the commands of a tool's last report must return."""
+        restorable = self._truth.restorable()
+        return {one: cause for one, cause in self._due[tool].items() if one in restorable}
+
     def undo(self, tool: str, wanted: Mapping[Message, str], destroyed: Messages, last: str) -> bool:
         """Judge the printed commands, which had to return `wanted`. `last`: what the last one said."""
         left = {one: wanted[one] for one in wanted.keys() & self._truth.missing().keys()}
         detail = f"{len(left)} of {len(wanted)} messages are still lost, and {len(destroyed)} were destroyed: {last}"
         verdict = NOT_UNDONE if left or destroyed else AGREED
+        if left and not destroyed and len(self._truth.incidents) > 1 and self._said.get(tool) == UNSURE:
+            verdict = UNSURE  # it has named one loss, and says that it cannot tell of another
         cause = "destroys messages" if destroyed else _causes(left)
         return self._record(tool, verdict, due=bool(wanted), cause=cause, detail=detail) == AGREED
 

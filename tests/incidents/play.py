@@ -42,7 +42,7 @@ class Play:
     def step(self, step: Step) -> None:
         name, options = step.name, step.options
         said, self._said = self._said, {}
-        if name in ("undo", "accept"):
+        if name in ("undo", "accept", "restore"):
             self._said = said
         if name in ("backup", "undo", "accept", "restore", "mend_meta_file"):
             getattr(self, f"_{name}")(**options)
@@ -74,20 +74,20 @@ class Play:
     def _selection(self) -> dict[str, Any]:
         return {"restore_account": ACCOUNT, "restore_streams": [self._stream]}
 
-    def _look(self, tool: str, variables: dict[str, Any] | None = None) -> Report:
+    def _look(self, tool: str) -> Report:
         if tool == "backup":
-            return self._backup(variables)
+            return self._backup()
         state = self.host.saved_state()
-        check = tool == "restore" or (tool == "assess" and not (self._case.saves_state or variables))
-        self._said[tool] = report = self.host.run(tool, _MERGE if tool == "restore" else variables, check=check)
+        check = tool == "restore" or (tool == "assess" and not self._case.saves_state)
+        self._said[tool] = report = self.host.run(tool, _MERGE if tool == "restore" else {}, check=check)
         self.judge.report(tool, report)
         if state != self.host.saved_state():
             self._truth.saved = self._truth.live
         return report
 
-    def _backup(self, variables: dict[str, Any] | None = None) -> Report:
+    def _backup(self) -> Report:
         truth = self._truth
-        report = self.host.run("backup", variables)
+        report = self.host.run("backup")
         self._said = {"backup": report}
         self.judge.report("backup", report)
         if truth.live.unreadable:  # the snapshot can make the server drop the corrupt message, and its neighbours
@@ -104,7 +104,7 @@ class Play:
             self.judge.prune(before)
         return report
 
-    def _commands(self, tool: str, report: Report) -> list[dict[str, Any]]:
+    def _commands(self, report: Report) -> list[dict[str, Any]]:
         """The restores that a report leads to. A merge that has planned something is run without --check."""
         return reports.restores(report) or ([_MERGE] if reports.plans(report, self._label) else [])
 
@@ -116,10 +116,8 @@ class Play:
 
     def _undo(self, first: str) -> None:
         """Follow the commands of the first tool that reports a loss."""
-        if not self._truth.incidents:
+        if not (self._truth.incidents and self._truth.sets):
             return
-        if first == "backup" and first not in self._said:
-            self._backup()
         for tool in dict.fromkeys((first, "assess", "history", "restore")):
             report = self._said.get(tool) or self._look(tool)
             if reports.claim(report, self._label) == LOSS:
@@ -128,10 +126,10 @@ class Play:
 
     def _follow(self, tool: str, report: Report) -> None:
         truth, destroyed, followed = self._truth, frozenset(), []
-        wanted = {one: cause for one, cause in self.judge.due(tool).items() if one in truth.restorable()}
+        wanted = self.judge.promised(tool)
         last = report
         for _round in range(_ROUNDS):
-            commands = [one for one in self._commands(tool, report) if one not in followed]
+            commands = [one for one in self._commands(report) if one not in followed]
             if not commands:
                 break
             followed += commands
@@ -164,16 +162,21 @@ class Play:
     def _restore(self, part: str, copy: bool) -> None:
         """The operator's own merge of the set with the most lost messages: all or a part, perhaps from a copy."""
         truth = self._truth
-        if not (lost := truth.restorable().keys()):
+        if not (lost := truth.restorable()):
             return
-        name = max(truth.sets, key=lambda one: len(lost & truth.sets[one]))
-        middle = sorted(lost & truth.sets[name])[len(lost & truth.sets[name]) // 2]
+        name = max(reversed(truth.sets), key=lambda one: len(lost.keys() & truth.sets[one]))
+        wanted = {one: cause for one, cause in lost.items() if one in truth.sets[name]}
+        middle = sorted(wanted)[len(wanted) // 2]
         variables = {**self._selection(), **_MERGE, "restore_set": name}
         variables |= {"restore_options": {part: rfc3339(middle.time_ns)}} if part else {}
         variables |= {"restore_repository": str(self.host.copy())} if copy else {}
         destroyed, last = self._run_restores([variables])
-        self.judge.undo("restore", {}, destroyed, last["sentence"])
-        truth.incidents.append("restore")
+        wanted = {one: cause for one, cause in wanted.items() if not part or one == middle}
+        undone = self.judge.undo("restore", wanted, destroyed, last["sentence"])
+        if undone and not (part or copy or truth.restorable()):
+            truth.undone()
+        else:
+            truth.incidents.append("restore")
 
     def _mend_meta_file(self) -> None:
         """The operator first tries the restores, which must not cost a message that is still on the disk."""

@@ -74,10 +74,11 @@ def play(options: argparse.Namespace, directory: Path, seed: int) -> Outcome:
                     game.step(step)
                 finally:
                     outcome.add(game.judge.findings[known:])
-                    log(*(f"  FINDING {one.label}. {one.detail}\n" for one in game.judge.findings[known:]), end="")
+                    for one in game.judge.findings[known:]:
+                        log(f"  FINDING {one.label}. {one.detail}")
         except Exception:  # the findings so far, and the other seeds, still count
             log(traceback.format_exc())
-            outcome.add([Finding("test", "aborted", "exception", traceback.format_exc(limit=-1))])
+            outcome.add([Finding("test", "aborted", "exception", traceback.format_exc(limit=-1, chain=False))])
         finally:
             game.world.endpoint.close()
         log(f"CPU milliseconds: {dict(game.host.cpu)}")
@@ -109,7 +110,7 @@ def parse() -> argparse.Namespace:
     add("--seeds", type=int, default=20, help="how many (20)")
     add("--first", type=int, default=random.randrange(10**9), help="count seeds from this one (a fresh one)")
     add("--seed", type=int, nargs="+", help="play only these seeds")
-    add("--jobs", type=int, default=4, help="seeds at once (4)")
+    add("--jobs", type=int, default=10, help="seeds at once; they mostly wait (10)")
     add("--version", default=DEFAULT_SERVER, help=f"of nats-server ({DEFAULT_SERVER})")
     add("--collection", type=Path, help="another checkout, whose modules and roles are judged")
     add("--logs", type=Path, default=CACHE / "incidents", help="for the logs, and the files of failed seeds")

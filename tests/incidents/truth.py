@@ -115,7 +115,9 @@ class Truth:
             self.accept()
 
     def accept(self) -> None:
-        self._wanted, self._causes, self.incidents = self.live.messages, {}, []
+        self._wanted, self._causes = self.live.messages, {}
+        # The corrupt record can still be on the disk, and a suspect backup in the repository.
+        self.incidents = [one for one in self.incidents if one == "flip_bit"]
 
     def missing(self) -> dict[Message, str]:
         """The messages that the stream should have and lacks, each with the incident that took it."""

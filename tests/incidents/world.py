@@ -14,6 +14,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import nats.errors
+
 from servers import oracle
 from servers.cluster import Cluster
 from servers.config import Options
@@ -45,7 +47,14 @@ class World:
         return self.seen
 
     def traffic(self, name: str, **options: Any) -> list[str]:
-        return call(self.endpoint, lambda js: getattr(self.app, name)(js, **options))
+        try:
+            return call(self.endpoint, lambda js: getattr(self.app, name)(js, **options))
+        except (nats.errors.Error, oracle.OracleError, AssertionError):
+            if not (self._damaged and "critical write error" in self._nodes[0].tail(200)):
+                raise
+        # A server that cannot remove a corrupt message stores no other until its restart.
+        self.restart()
+        return []
 
     def _holder(self) -> Server:
         """The server that clients read the stream from."""
@@ -68,7 +77,8 @@ class World:
 
     def _ask(self, operation: str, body: dict[str, Any] | None = None) -> None:
         if self.seen.exists:
-            oracle.ask(self.endpoint, f"STREAM.{operation}.{self._stream}", body, timeout=30)
+            response = oracle.request(self.endpoint, f"STREAM.{operation}.{self._stream}", body, timeout=30)
+            assert self._damaged or "error" not in response, response
 
     def restart(self) -> None:
         with self._down([self._holder()]):
