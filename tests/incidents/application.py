@@ -179,10 +179,10 @@ class Application:
         for job in jobs:
             await job.ack_sync(timeout=20)
         # The server removes a job after its response.
-        deadline = time.monotonic() + 3
-        for job in jobs:
-            while await js.message(self.stream, job.metadata.sequence.stream) and time.monotonic() < deadline:
-                await asyncio.sleep(0.02)
+        for _attempt in range(150):
+            if not any(await asyncio.gather(*(js.message(self.stream, one.metadata.sequence.stream) for one in jobs))):
+                break
+            await asyncio.sleep(0.02)
         return []
 
     async def expire(self, js: oracle.Reader) -> list[str]:

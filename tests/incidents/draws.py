@@ -53,13 +53,18 @@ class Step:
 
 @dataclasses.dataclass(frozen=True)
 class Case:
-    """`replicas`: 0 on a single server. `saves_state`: without it, assess runs in check mode."""
+    """`replicas`: 0 on a single server.
+
+    Without `saves_state` and `records_verify`, assess and verify run in check mode. Otherwise their records would
+    always be there, as evidence and to keep the last verified set from a prune.
+    """
 
     kind: str
     replicas: int
     mode: str
     prunes: bool
     saves_state: bool
+    records_verify: bool
     steps: tuple[Step, ...] = dataclasses.field(default=(), repr=False)
 
 
@@ -86,17 +91,17 @@ def _incidents(rng: random.Random, kind: str, replicas: int) -> dict[str, float]
     weights = dict(_INCIDENTS)
     if kind in (*BUCKETS, "objects"):
         del weights["delete_message"]  # buckets deny it
-    if kind == "bucket":
-        weights["lose_disk"] = 8  # overwrites soon hide it
+    if kind in ("bucket", "history_bucket"):
+        weights["lose_disk"] = 12  # overwrites soon hide it
     if kind == "aged_bucket":
-        weights["purge_subject"] = 25  # what leaves it aged
+        weights["purge_subject"] = 50  # what leaves it aged
     if replicas:
         del weights["empty_meta_file"], weights["flip_bit"]  # the replica that a client reads would decide
     return {_pick(rng, weights): 1 for _ in range(rng.choice((1, 2, 4)))}
 
 
-def _response(rng: random.Random) -> list[Step]:
-    name = _pick(rng, _RESPONSES)
+def _response(rng: random.Random, aged: bool) -> list[Step]:
+    name = _pick(rng, _RESPONSES | {"undo": 15} if aged else _RESPONSES)
     if name == "undo":
         return [Step(name, {"first": rng.choice(("assess", "history", "restore", "backup"))})]
     if name == "restore":
@@ -109,14 +114,16 @@ def draw(seed: int) -> Case:
     kind = _pick(rng, KINDS)
     aged = kind == "aged_bucket"
     replicas = _pick(rng, {0: 40 if aged else 14, 1: 1, 3: 1})
-    incidents, (before, between) = _incidents(rng, kind, replicas), _pick(rng, _HABITS)
+    incidents = _incidents(rng, kind, replicas)
+    # Without a backup between a response and the next incident, their changes can cancel out in the counts.
+    before, between = _pick(rng, _HABITS | {(0, 1): 12} if aged else _HABITS)
     busy = rng.choice((0.2, 0.5, 0.9))
 
     def perhaps(chance: float, *steps: Step) -> list[Step]:
         return list(steps) if rng.random() < chance else []
 
     backup = Step("backup")
-    steps = [*perhaps(0.5, _traffic(rng, kind)), *perhaps(0.9, backup)]
+    steps = [*perhaps(0.5, _traffic(rng, kind)), *perhaps(0.6 if "flip_bit" in incidents else 0.9, backup)]
     for _round in range(rng.choice((1, 2, 2) if replicas else (2, 2, 3))):
         incident = _pick(rng, incidents)
         steps += perhaps(incident == "roll_back_disk", Step("copy_disk"), Step("write", {"count": 10, "hot": False}))
@@ -126,9 +133,10 @@ def draw(seed: int) -> Case:
             steps += [Step(incident), *perhaps(between, backup), Step("mend_meta_file")]
             continue
         # Nobody may look before the application has carried on.
-        writes = rng.choice((5, 50, 150)) if rng.random() < (0.7 if incident in _EMPTYING else busy) else 0
-        steps.append(Step(incident, {"writes": writes, "hot": rng.random() < 0.6}))
-        steps += [*perhaps(busy / 3, _traffic(rng, kind)), *perhaps(between, backup), *_response(rng)]
+        writes = rng.choice((5, 50, 150, 150)) if rng.random() < (0.7 if incident in _EMPTYING else busy) else 0
+        steps.append(Step(incident, {"writes": writes, "hot": rng.random() < 0.75}))
+        steps += [*perhaps(busy / 3, _traffic(rng, kind)), *perhaps(between, backup), *_response(rng, aged)]
     steps += perhaps(steps[-1] != backup, backup)
-    mode = "incremental" if rng.random() < (0.9 if aged else 0.4) else "full"
-    return Case(kind, replicas, mode, rng.random() < (0.15 if aged else 0.5), rng.random() < 0.6, tuple(steps))
+    mode = "incremental" if rng.random() < (0.9 if aged else 0.7 if "flip_bit" in incidents else 0.4) else "full"
+    prunes, saves_state, records_verify = (rng.random() < one for one in (0.15 if aged else 0.6, 0.6, 0.3))
+    return Case(kind, replicas, mode, prunes, saves_state, records_verify, tuple(steps))

@@ -83,10 +83,10 @@ class Judge:
         if lost and said == CLEAR:
             detail = f"{len(lost)} messages are lost: {told}"
             return self._record(tool, FALSE_CLEAR, due=True, cause=_causes(lost), detail=detail)
-        if not truth.incidents and reports.plans(report, self._label):
-            # A merge was asked for. It may return what the application removed, or a loss that was accepted.
-            if not truth.live.exists or truth.newest - truth.live.messages:
-                return self._record(tool, AGREED, due=False)
+        # A merge was asked for. It may return what the application removed, or a loss that was accepted.
+        has_more = not truth.live.exists or truth.newest - truth.live.messages
+        if not truth.incidents and reports.plans(report, self._label) and has_more:
+            return self._record(tool, AGREED, due=False)
         # A merge may refuse a set that lacks the stream, or has more than the stream's limits can take.
         may_fail = tool == "restore" and not (truth.newest and truth.newest <= truth.live.messages)
         fails = reports.has_failed(report) and not may_fail

@@ -97,7 +97,8 @@ class Play:
         if names:
             newest = names[-1]
             restored = sets[newest] or self.host.content(newest, self._stream, self._spare)
-            self.judge.backup_set(report, self.host.run("verify"), restored)
+            verify = self.host.run("verify", check=not self._case.records_verify)
+            self.judge.backup_set(report, verify, restored)
             sets[newest] = frozenset() if isinstance(restored, str) else restored
         truth.backed_up(sets)
         if self._case.prunes:
@@ -172,6 +173,8 @@ class Play:
         variables |= {"restore_repository": str(self.host.copy())} if copy else {}
         destroyed, last = self._run_restores([variables])
         wanted = {one: cause for one, cause in wanted.items() if not part or one == middle}
+        if truth.live.unreadable:  # a merge takes the server's word that it has the message
+            wanted = {one: cause for one, cause in wanted.items() if cause != "flip_bit"}
         undone = self.judge.undo("restore", wanted, destroyed, last["sentence"])
         if undone and not (part or copy or truth.restorable()):
             truth.undone()

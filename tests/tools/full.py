@@ -52,6 +52,7 @@ def parts(seed: str) -> dict[str, list[steps.Step]]:
         "twin": ["twin", f"TWIN_ARGS=--first {seed}"],
         "lifetime": ["lifetime", f"LIFETIME_ARGS=--first {seed} --seeds 20"],
         "traffic": ["lifetime", "LIFETIME_ARGS=--traffic"],
+        "incidents": ["incidents", f"INCIDENTS_ARGS=--first {seed} --seeds 200"],
         "fuzz": ["fuzz", f"FUZZ_ARGS=--seed {seed}"],
         "histories": ["histories", f"HISTORIES_ARGS=--first {seed}"],
         "chaos-soak": ["chaos", "CHAOS=soak"],
