@@ -19,7 +19,7 @@ import nats.js.errors
 from servers import oracle
 from servers.server import Endpoint
 
-from .draws import BUCKETS, QUEUES
+from .draws import BUCKETS, QUEUES, Case
 from .truth import Limits, Message, Seen
 
 _T = TypeVar("_T")
@@ -69,8 +69,9 @@ def read(endpoint: Endpoint, stream: str, *, damaged: bool = False) -> Seen:
 class Application:
     """Each method of traffic returns the subjects that it has purged on purpose."""
 
-    def __init__(self, kind: str, replicas: int, rng: random.Random) -> None:
-        self._kind, self._replicas, self._rng = kind, replicas, rng
+    def __init__(self, case: Case, rng: random.Random) -> None:
+        self._kind = kind = case.kind
+        self._replicas, self._sourced, self._rng = case.replicas or 1, case.sourced, rng
         self.limits = _LIMITS.get(kind, Limits())
         self.stream = "KV_data" if kind in BUCKETS else "OBJ_data" if kind == "objects" else "DATA"
         self._prefix = "$KV.data" if kind in BUCKETS else "data"
@@ -125,6 +126,9 @@ class Application:
         more = _AGED_WRITES if self._kind == "aged_bucket" else self._rng.choice((0, 20, 80))
         # The first key is never overwritten, so the gaps stay inside the stream.
         await self._publish(js, [*range(self._keys), *(self._rng.randrange(1, self._keys) for _ in range(more))])
+        if self._sourced:
+            source = {"name": self.stream, "filter_subject": f"{self._prefix}.k0"}
+            await js.ask("STREAM.CREATE.VIEW", {"name": "VIEW", "sources": [source]})
         return []
 
     async def write(self, js: oracle.Reader, count: int, hot: bool) -> list[str]:

@@ -53,7 +53,7 @@ class Step:
 
 @dataclasses.dataclass(frozen=True)
 class Case:
-    """`replicas`: 0 on a single server.
+    """`replicas`: 0 on a single server. `sourced`: another stream copies one of its keys.
 
     Without `saves_state` and `records_verify`, assess and verify run in check mode. Otherwise their records would
     always be there, as evidence and to keep the last verified set from a prune.
@@ -61,6 +61,7 @@ class Case:
 
     kind: str
     replicas: int
+    sourced: bool
     mode: str
     prunes: bool
     saves_state: bool
@@ -139,4 +140,6 @@ def draw(seed: int) -> Case:
     steps += perhaps(steps[-1] != backup, backup)
     mode = "incremental" if rng.random() < (0.9 if aged else 0.7 if "flip_bit" in incidents else 0.4) else "full"
     prunes, saves_state, records_verify = (rng.random() < one for one in (0.15 if aged else 0.6, 0.6, 0.3))
-    return Case(kind, replicas, mode, prunes, saves_state, records_verify, tuple(steps))
+    # From 2.15, a merge keeps the creation time only of an origin. Other incidents would also hit the sourcing stream.
+    sourced = kind in BUCKETS and all(one.startswith("purge") for one in incidents) and rng.random() < 0.8
+    return Case(kind, replicas, sourced, mode, prunes, saves_state, records_verify, tuple(steps))

@@ -71,10 +71,13 @@ class Host:
         return report
 
     def restore(self, variables: dict[str, Any]) -> Report:
-        """Run a restore. If it only plans, run the confirmation that it prints."""
+        """Run a restore. If it asks for consent, give it."""
         report = self.run("restore", variables)
-        for confirmed in reports.restores(report)[:1] if report["outcome"] == "planned" else ():
-            report = self.run("restore", {**variables, **confirmed})
+        for _request in range(2):
+            if consent := reports.consent(report):
+                options = {**variables.get("restore_options", {}), **consent.get("restore_options", {})}
+                variables = {**variables, **consent, "restore_options": options}
+                report = self.run("restore", variables)
         return report
 
     def saved_state(self) -> int:
@@ -91,7 +94,7 @@ class Host:
         shutil.rmtree(self._home / "copy", ignore_errors=True)
         return shutil.copytree(self.repository, self._home / "copy", symlinks=True)
 
-    def content(self, name: str, stream: str, spare: Server) -> Messages | str:
+    def content(self, name: str, stream: str, spare: Server, *, damaged: bool) -> Messages | str:
         """What a client reads after a set is restored on the spare server, or the error of that restore."""
         if not (self.repository / ACCOUNT / name / stream).exists():
             return frozenset()
@@ -101,7 +104,9 @@ class Host:
         }
         try:
             result = self._module("jetstream_stream_restore", {**spare.connection("app"), **options})
-            return f"{result['error']}: {result['msg']}" if result.get("failed") else read(spare, stream).messages
+            if result.get("failed"):
+                return f"{result['error']}: {result['msg']}"
+            return read(spare, stream, damaged=damaged).messages
         finally:
             for one in oracle.stream_names(spare):
                 oracle.ask(spare, f"STREAM.DELETE.{one}")

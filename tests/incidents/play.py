@@ -96,7 +96,7 @@ class Play:
         sets = {name: truth.sets.get(name, frozenset()) for name in names}
         if names:
             newest = names[-1]
-            restored = sets[newest] or self.host.content(newest, self._stream, self._spare)
+            restored = sets[newest] or self.host.content(newest, self._stream, self._spare, damaged=self.world.damaged)
             verify = self.host.run("verify", check=not self._case.records_verify)
             self.judge.backup_set(report, verify, restored)
             sets[newest] = frozenset() if isinstance(restored, str) else restored

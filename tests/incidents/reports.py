@@ -71,6 +71,13 @@ def restores(report: Report) -> list[dict[str, Any]]:
     return [own for verb, own in _playbooks([one for one in report["next"] if one[0] != "#"]) if verb == "restore"]
 
 
+def consent(report: Report) -> dict[str, Any] | None:
+    """The variables that a restore asks for: its confirmation, or consent to omit what exceeds the stream's limits."""
+    if report["outcome"] == "refused" and "restore_options.allow_data_loss" in report["sentence"]:
+        return {"restore_options": {"allow_data_loss": True}}
+    return next(iter(restores(report)), None) if report["outcome"] == "planned" else None
+
+
 def acceptance(report: Report, label: str) -> tuple[str, dict[str, Any]] | None:
     """The printed command that accepts the loss of the stream."""
     remedies = [one["remedy"] for one in report["details"].get("findings") or ()]

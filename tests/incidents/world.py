@@ -34,23 +34,25 @@ class World:
         options, root = Options(version=version), home / "servers"
         self.endpoint = Cluster(options, root=root) if case.replicas else Server(options, root=root)
         self._nodes = self.endpoint.nodes if isinstance(self.endpoint, Cluster) else [self.endpoint]
-        self.app = Application(case.kind, case.replicas or 1, rng)
+        self.app = Application(case, rng)
         self._rng, self._stream = rng, self.app.stream
-        self._damaged, self._meta = False, b""
+        self._meta = b""
+        #: Whether a bit was flipped.
+        self.damaged = False
         #: The last reading.
         self.seen = Seen()
 
     def read(self) -> Seen:
         if isinstance(self.endpoint, Cluster):
             self.endpoint.settle()
-        self.seen = read(self.endpoint, self._stream, damaged=self._damaged)
+        self.seen = read(self.endpoint, self._stream, damaged=self.damaged)
         return self.seen
 
     def traffic(self, name: str, **options: Any) -> list[str]:
         try:
             return call(self.endpoint, lambda js: getattr(self.app, name)(js, **options))
         except (nats.errors.Error, oracle.OracleError, AssertionError):
-            if not (self._damaged and "critical write error" in self._nodes[0].tail(200)):
+            if not (self.damaged and "critical write error" in self._nodes[0].tail(200)):
                 raise
         # A server that cannot remove a corrupt message stores no other until its restart.
         self.restart()
@@ -78,7 +80,7 @@ class World:
     def _ask(self, operation: str, body: dict[str, Any] | None = None) -> None:
         if self.seen.exists:
             response = oracle.request(self.endpoint, f"STREAM.{operation}.{self._stream}", body, timeout=30)
-            assert self._damaged or "error" not in response, response
+            assert self.damaged or "error" not in response, response
 
     def restart(self) -> None:
         with self._down([self._holder()]):
@@ -139,7 +141,7 @@ class World:
                 content = bytearray(block.read_bytes())
                 content[offset] ^= 1
                 block.write_bytes(content)
-                self._damaged = True
+                self.damaged = True
 
     def empty_meta_file(self) -> None:
         """The server then cannot load the stream, but keeps its messages."""

@@ -16,6 +16,8 @@ from tools.steps import Step, tool
 CI_SERVERS = ("2.12.15", "2.14.10", LINES[-1])
 #: A diskless host on S3, a directory and an off-site copy, until the recovery window has begun to move.
 LIFETIME = ("--seed", "3", "15", "22", "--days", "10")
+#: Purges and a merge in an aged bucket, a recreated bucket and its prune, an unloadable stream, and a cluster.
+INCIDENTS = ("--seed", "312", "235", "288", "25")
 
 
 def main() -> int:
@@ -29,6 +31,7 @@ def main() -> int:
     newest = checkout.environment(NATSOPS_TEST_VERSION=LINES[-1])
     outcomes.append(steps.run(Step("tests", tests.command("--tier=ci", "--durations=10"), environment=newest)))
     outcomes.append(steps.run(Step("lifetime", [sys.executable, "-m", "lifetime", *LIFETIME], environment=newest)))
+    outcomes.append(steps.run(Step("incidents", [sys.executable, "-m", "incidents", *INCIDENTS], environment=newest)))
     outcomes += steps.run_side_by_side(
         [tool("molecule", "tools.molecule", "default")],
         [
