@@ -107,6 +107,8 @@ class Play:
 
     def _commands(self, report: Report) -> list[dict[str, Any]]:
         """The restores that a report leads to. A merge that has planned something is run without --check."""
+        if reports.leads_to_history(report):
+            return [*reports.restores(report), *reports.restores(self.host.run("history"))]
         return reports.restores(report) or ([_MERGE] if reports.plans(report, self._label) else [])
 
     def _run_restores(self, commands: list[dict[str, Any]]) -> tuple[Messages, Report]:

@@ -13,7 +13,10 @@ from integration.advice import commands
 
 Report = dict[str, Any]
 LOSS, UNSURE, CLEAR = "loss", "cannot tell", "all-clear"
-_LOST = {"stream_lost", "stream_recreated", "stream_behind", "stream_purged", "stream_deleted", "stream_went_back"}
+_LOST = {
+    *("stream_lost", "stream_recreated", "stream_behind", "stream_purged", "stream_incomplete"),
+    *("stream_deleted", "stream_went_back"),
+}
 _ALARMS = {*_LOST, "stream_unloadable", "backup_suspect"}
 _DOUBTS = {"loss_unproven", "not_checked", "messages_gone"}
 
@@ -23,7 +26,8 @@ def codes(report: Report, label: str) -> set[str]:
     found = {one["id"] for one in report["details"].get("findings") or () if label in one["objects"]}
     for one in report["warning_details"]:
         if one["stream"] in (None, label.partition(" > ")[2]):
-            found.add("loss_unproven" if one["cause"] == "unproven" else one["code"])
+            code = one["cause"] if one["code"] == "finding" else one["code"]
+            found.add("loss_unproven" if one["cause"] == "unproven" else code)
     return found
 
 
@@ -69,6 +73,10 @@ def _playbooks(lines: list[str]) -> list[tuple[str, dict[str, Any]]]:
 def restores(report: Report) -> list[dict[str, Any]]:
     """The variables of each restore under `next`."""
     return [own for verb, own in _playbooks([one for one in report["next"] if one[0] != "#"]) if verb == "restore"]
+
+
+def leads_to_history(report: Report) -> bool:
+    return ("history", {}) in _playbooks(report["next"])
 
 
 def consent(report: Report) -> dict[str, Any] | None:

@@ -69,7 +69,7 @@ PLANTED = {
     "fence_can_be_lifted": Patch(
         "_restore/safety_backup.py", _DELETION, f"await self.reservation.end(js); {_DELETION}"
     ),
-    "partial_merge_releases_set": Patch("_repository/checks/recovery.py", "one.completes(backup) for", "True for"),
+    "partial_merge_releases_set": Patch("_snapshot/verdict.py", "any(one.complete for", "any(True for"),
     "backup_keeps_site_fence": Patch("_nats/unfinished.py", "_without_markers(unfenced_config(config))", "config"),
     "copy_drops_merge_log": Patch("_repository/transfer.py", "source.merge_logs.parts", "{}"),
     "skips_unread": _after_verification(_SKIP),

@@ -27,7 +27,7 @@ def test_a_stream_that_went_back(make_server: MakeServer, tmp_path: Path) -> Non
     assert len(rounds.take(server, "KEPT", "reader", 4)) == 4
 
     def sets() -> list[str]:
-        return sorted(one.name for one in place.iterdir() if one.is_dir() and not one.is_symlink())
+        return sorted(one.name for one in place.glob("*Z"))
 
     def night(**options: Any) -> tuple[dict[str, Any], dict[str, str]]:
         result = rounds.backup_account(server, place, sets=True, **options)
@@ -124,9 +124,11 @@ def test_what_is_restored_is_not_missed_any_more(make_server: MakeServer, tmp_pa
         rounds.publish(server, "ORDERS.a", *[b"new"] * count)
         assert night() == [later]
     run_module("jetstream_backup_prune", {"path": str(place), "keep_last": 1})
+    replaced = (place / "latest").resolve().name
     rounds.restore_account(server, place, set=later, on_conflict="replace")
     rounds.publish(server, "ORDERS.a", b"newest")
-    assert night() == []
+    # That set is back. The counts are as before the restore, but the four new messages are gone.
+    assert night() == [replaced]
 
 
 def test_the_consumer_of_a_drained_queue_that_began_again_repeats_nothing(make_server, tmp_path):

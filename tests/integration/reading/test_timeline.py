@@ -461,8 +461,13 @@ def test_old_events_are_found_without_opening_every_point(make_repository, monke
     every = own.events("S")
     assert [one["messages"] for one in every] == [9, 14]
     compared = []
+
+    def counting(sightings, *evidence, **more):
+        compared.append(len(sightings))
+        return Timeline(sightings, *evidence, **more)
+
     monkeypatch.setattr(search._Effort, "of", lambda _streams: search._Effort(newest=3, samples=3, steps=100))
-    monkeypatch.setattr(search, "Timeline", lambda sightings: compared.append(len(sightings)) or Timeline(sightings))
+    monkeypatch.setattr(search, "Timeline", counting)
     assert own.events("S") == every
     assert max(compared) < 25
 

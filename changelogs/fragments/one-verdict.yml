@@ -1,0 +1,24 @@
+---
+minor_changes:
+  - >-
+    assess, history, backup, restore - report a purge, and print the command that undoes it, also if a backup has run
+    since. It is a warning (``stream_purged``) that fails no run. ``assess_given_up`` accepts it.
+  - >-
+    history - compares the live streams with the newest backups if the servers respond, and otherwise says that it has
+    not. The role has the new variables ``history_system`` and ``history_accounts``.
+  - >-
+    jetstream_cluster_info - new findings ``stream_purged``, ``stream_incomplete`` and ``loss_unproven``, and the result
+    ``unproven`` for streams in which a loss cannot be ruled out.
+bugfixes:
+  - >-
+    A recreated bucket or queue that had passed its old last sequence, and a rollback that new messages had covered up,
+    went unnoticed. Retention could then delete the only backup of the lost messages.
+  - history - a partial restore of a queue no longer counts as undoing its loss, and compacting a bucket is no purge.
+  - >-
+    history - with many streams, the recovery point of a loss could be too early, so that the printed command restored
+    only part of the messages.
+  - assess - a saved cluster state that began after the backup's first message kept the finding from naming that backup.
+breaking_changes:
+  - >-
+    jetstream_stream_backup, jetstream_account_backup - without sets, a run fails with ``stream_went_back`` for those
+    newly detected losses too, instead of overwriting the last backup.
