@@ -163,7 +163,7 @@ def test_from_a_bare_host_to_its_removal(host, download, tmp_path):
 @pytest.mark.parametrize("release", backup_host.RELEASES)
 def test_the_installation_of_a_release_is_upgraded_and_removed(release, host, server, tmp_path):
     backup_host.install(release, host)
-    (old_code,) = host.path("/opt/natsops/releases").iterdir()
+    (old_code,) = host.path("/opt/natsops/releases").glob("[!.]*")
     (old_set,) = host.path(f"{REPOSITORY}/APP").glob("2*Z")
     assert "natsops-archive@APP.service" in units(host)
     controller = Controller(tmp_path, server, host)
@@ -185,7 +185,7 @@ def test_the_installation_of_a_release_is_upgraded_and_removed(release, host, se
 
 def upgrade_and_remove_the_named_instance(host, server, home):
     name = f"natsops-{backup_host.INSTANCE}"
-    (old_code,) = host.path(f"/opt/{name}/releases").iterdir()
+    (old_code,) = host.path(f"/opt/{name}/releases").glob("[!.]*")
     (old_set,) = host.path(f"{REPOSITORY}-{backup_host.INSTANCE}/APP").glob("2*Z")
     assert f"{name}-archive@APP.service" in units(host)
     rounds.publish(server, "ORDERS.a", b"3", b"4")
