@@ -52,7 +52,8 @@ options:
   accept_loss_of:
     description:
       - Other streams whose orphaned replicas the restore may destroy. Each entry is an account or
-        V(ACCOUNT > STREAM), as in the C(name) fields of RV(ignore:stray_copies). It has no effect without O(system).
+        V(ACCOUNT > STREAM), as in the C(name) fields of RV(ignore:stray_copies).
+      - Also streams to restore although a server has files of them that it could not load. The restore deletes those.
       - A replica needs no entry if its messages are in an intact backup in the same local repository or salvage
         directory as O(path).
     type: list
@@ -69,6 +70,8 @@ options:
         code V(stray_copy), unless both O(on_conflict=replace) and O(safety_backup=false) are set.
       - The module also fails with V(stray_copy) if it could make a server delete the orphaned replica of another
         stream, in any account. See O(accept_loss_of).
+      - It fails with V(stream_unloadable) if a server has files of the stream, but could not load them. Without this
+        option, check mode cannot detect that, and a real run only by briefly creating the stream.
     type: dict
     version_added: 1.1.0
     suboptions:

@@ -141,8 +141,8 @@ findings:
           V(stream_left_over), V(stream_lost), V(stream_missing), V(stream_missing_replicas),
           V(stream_moving), V(stream_near_limit), V(stream_no_leader), V(stream_only_on_dead_server),
           V(stream_quorum_at_edge), V(stream_quorum_lost), V(stream_recreated), V(stream_replica_absent),
-          V(stream_replica_behind), V(stream_reset), V(stream_single_copy), V(streams_not_listed) and
-          V(restore_unfinished).
+          V(stream_replica_behind), V(stream_reset), V(stream_single_copy), V(stream_unloadable),
+          V(streams_not_listed) and V(restore_unfinished).
         - V(account_usage_stale) means that servers still count the data of a removed server toward an account's limit.
         - Mirror and sourcing stream codes are V(stream_origin_unreachable) and V(stream_sourcing_stalled).
         - Consumer codes are V(consumer_ahead_of_stream), V(consumer_ghost_peer), V(consumer_missing),
@@ -302,6 +302,16 @@ stray_copies:
   type: list
   elements: dict
   version_added: 1.1.0
+unloadable_streams:
+  description:
+    - One entry per V(stream_unloadable) finding, for a stream that a server has on its disk but cannot load. It has
+      C(account), C(stream), C(server), C(directory), the server's own C(reason), C(detail) and C(remedy).
+    - C(cause) is V(not_recovered), V(store_failed), V(account_unknown) or V(offline). Without system credentials, only
+      V(offline) streams are detected, and C(directory) is empty.
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.4.0
 differing_replicas:
   description:
     - One entry per V(stream_copies_differ) finding, with its C(detail) and C(remedy). C(has_more) indicates whether a

@@ -253,6 +253,13 @@ stray_copies:
   type: list
   elements: dict
   version_added: 1.1.0
+unloadable_streams:
+  description: Streams that were not restored, because a server has their files but cannot load them. The format is
+    that of M(natsops.jetstream.jetstream_cluster_info).
+  returned: when O(system) is set and reveals such a stream
+  type: list
+  elements: dict
+  version_added: 1.4.0
 warning_kinds:
   description: Stable codes of the warnings that this run raised. See C(docs/errors.md).
   type: list

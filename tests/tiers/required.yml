@@ -144,6 +144,7 @@ ci:
   - integration/chaos/test_sample.py::test_each_module_that_changes_something_has_a_scene
   - integration/chaos/test_sample.py::test_faults_that_were_found
   - integration/chaos/test_sample.py::test_every_replica_has_the_messages_when_a_restore_ends
+  - integration/findings/test_unloadable.py::test_an_empty_meta_file_loses_nothing
   - integration/backup/test_last_good_copy.py
   - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[info-1-directory]
   - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[drill-1-encrypted]

@@ -97,7 +97,10 @@ async def _restore_account(
     reached = [result.recovery_point for result in results if result.recovery_point]
     idle = (*restore.selector.warnings("backup"), *selection_warnings(results, options.stream.selection))
     statuses = [_DONE.get(result.status, result.status) for result in results]
-    refused = [one for result in results for one in getattr(result.failure, "values", {}).get("stray_copies", ())]
+    refused = {
+        key: {one["name"]: one for result in results for one in getattr(result.failure, "values", {}).get(key, ())}
+        for key in ("stray_copies", "unloadable_streams")
+    }
     names = (
         "created",
         "replaced",
@@ -115,7 +118,7 @@ async def _restore_account(
             "streams": [restore_json(result) for result in results],
             "summary": {name: statuses.count(name) for name in names},
             **({"recovery_point": min(reached)} if reached else {}),
-            **({"stray_copies": list({one["name"]: one for one in refused}.values())} if refused else {}),
+            **{key: list(found.values()) for key, found in refused.items() if found},
             **(with_both_names({"set": chosen.name, "set_finished_at": chosen.finished_at}) if chosen else {}),
         },
         diff=restore_diff(results),

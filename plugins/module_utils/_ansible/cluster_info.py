@@ -17,7 +17,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from .._base.text import count, listing
 from .._cluster.accounts import AccountIndex
-from .._cluster.findings import copies, sourcing, strays, usage
+from .._cluster.findings import copies, sourcing, strays, unloadable, usage
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
 from .._cluster.findings.health import Held, by_item, find, on_silent_servers, unasked_accounts, without_server
 from .._cluster.findings.losses import Losses
@@ -51,6 +51,7 @@ from .shared.inventory import (
     unassigned_streams,
 )
 from .shared.losses import Comparison, given_up, parse_given_up
+from .shared.unloadable import unloadable_streams
 
 if t.TYPE_CHECKING:
     from .shared.place_streams import RemoteSets
@@ -104,7 +105,8 @@ async def info(context: Context) -> Outcome:
         *on_silent_servers(picture, held),
         *unasked_accounts(picture, held, silent, await _refused(context, picture)),
     )
-    found = find(picture, (*of_copies, *of_origins, *of_usage, *losses_found, *of_accounts))
+    every = find(picture, (*of_copies, *of_origins, *of_usage, *losses_found, *of_accounts))
+    found, unloaded = unloadable.instead_of(every, await unloadable_streams(context, picture, known.accounts, every))
     values = {
         "schema": SCHEMA,
         "scope": "cluster",
@@ -115,6 +117,7 @@ async def info(context: Context) -> Outcome:
         **finding_values(strays.held_back(found, astray)),
         **_unproven(lost),
         "stray_copies": [strays.values(picture, one) for one in astray],
+        "unloadable_streams": unloaded,
         "differing_replicas": [copies.values(picture, one) for one in differences],
         "only_on_dead": [
             {**dataclasses.asdict(one), "name": one.label, "servers": servers} for one, servers in by_item(held)
@@ -297,6 +300,10 @@ async def _of_account(
     await comparison.ask(live, reachable - elsewhere, login, min(times))
     lost = await asyncio.to_thread(comparison.losses, live, min(times), elsewhere)
     findings.append(_only_account(account))
+    server = "" if api.clustered or api.linked else str(connection.info.get("server_name") or "")
+    found, unloaded = unloadable.instead_of(
+        (*lost.findings, *findings), unloadable.offline(account, ident, listed.offline, server)
+    )
     missing = [
         f"Servers, the meta group, live replicas, other accounts and the impact of server failures. {exc.message}",
         "Failures in the last 25 seconds: leaders take that long to report them.",
@@ -313,7 +320,8 @@ async def _of_account(
         "streams": streams if lists else [],
         **_summary(context, views),
         **_identities(context, known.accounts),
-        **finding_values((*lost.findings, *findings)),
+        **finding_values(found),
+        "unloadable_streams": unloaded,
         **_unproven(lost),
     }
     return Outcome(False, values, warnings=tuple(comparison.warnings))

@@ -256,7 +256,9 @@ SHAPES: dict[str, s.Shape] = {
             ),
         },
     ),
-    "HEALTHZ": s.record({}, _opt(s.text, "status error")),
+    "HEALTHZ": s.record(
+        {}, {**_opt(s.text, "status error"), "errors": s.listed(s.record({}, _opt(s.text, "account stream error")))}
+    ),
     "RAFTZ": _raftz,
     "ROUTEZ": s.record({}, {"routes": s.listed(s.record({}, _opt(s.text, "remote_id remote_name idle ip")))}),
     "GATEWAYZ": s.record({}, {"outbound_gateways": s.mapping}),

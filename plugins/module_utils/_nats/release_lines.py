@@ -46,6 +46,9 @@ class ServerText(str, enum.Enum):
     NO_SPACE_WINDOWS = "not enough space on the disk"
     OVER_QUOTA = "disk quota exceeded"
     UNKNOWN_NAME = "Server name unknown"
+    NOT_RECOVERED = "could not be recovered"
+    STORE_FAILED = "error creating store for stream"
+    ACCOUNT_UNRESOLVED = "could not be resolved"
     # The whole text. A check that ran names the listeners that failed after the colon.
     HEALTH_CHECK_SKIPPED = "failed to be ready for connections after 1ms: "
     # The log of a single server.

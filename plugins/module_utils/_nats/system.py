@@ -17,7 +17,7 @@ from .._base.changes import tracker
 from .._base.shapes import parse_json
 from .._base.text import count
 from .._base.waiting import Deadline, within
-from .answers import Collector, Enough, Patience, Reduce, Sample, all_members, checked_health, unheard_clusters
+from .answers import Answers, Collector, Enough, Patience, Reduce, Sample, all_members, checked_health, unheard_clusters
 from .api import JetStream
 from .connection import Connection
 from .errors import AnswerLostError, ApiError, ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
@@ -223,7 +223,19 @@ class System:
             page = await self._page(everything, frozenset(unsorted), limit, keep)
             pages.update({server: [page.data[server][1]] for server in unsorted & page.data.keys()})
             partial |= unsorted - page.data.keys()
-        return dataclasses.replace(probed, pages=pages, partial=partial)
+        return dataclasses.replace(
+            probed, pages=pages, partial=partial, healthz=await self._with_errors(probed.healthz)
+        )
+
+    async def _with_errors(self, healthz: Answers) -> Answers:
+        """Add the list `errors` to each failed health check. A plain check ends at the first error."""
+        failed, quiet = {server for server, data in healthz.items() if data.get("error")}, self._patience.seconds
+        if not failed:
+            return healthz
+        details = await self.gather(
+            "HEALTHZ", {"details": True}, enough=lambda got: failed <= got.heads.keys(), quiet=quiet, limit=4 * quiet
+        )
+        return {one: {**data, "errors": details.data.get(one, {}).get("errors")} for one, data in healthz.items()}
 
     async def _page(self, request: Json, wanted: frozenset[str], limit: float, keep: Reduce) -> Collector:
         def enough(collector: Collector) -> bool:

@@ -47,6 +47,7 @@ from .origins.starts import continue_after_restore, note_on_start, skip_copied
 from .origins.wait import reaches_origins, wait_for_streams
 from .preflight.requests import capacity_for, plan_rollback, tried_out, try_rollback
 from .preflight.trial import trials_for, try_with_probe
+from .preflight.unloaded import probe_for_files
 from .send import Sender, fitted
 from .verify.restored import verify_restored
 
@@ -111,6 +112,8 @@ class Execution:
             if not plan.leftover:
                 await self._old.back_up(js, plan.existing, plan.existing_consumers)
         await self._slot.enter_async_context(job.slot)
+        if plan.existing is None:
+            await probe_for_files(js, job, plan.config, self._lock.marker)
         if not plan.leftover and self._old.first is None:
             await self._try_out()
 

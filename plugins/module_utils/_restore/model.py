@@ -61,7 +61,9 @@ class RestoreOptions:
     preflight: bool = True
     critical: Critical = dataclasses.field(default_factory=Critical)
     strays: Strays | None = None
-    #: Accounts and streams whose orphaned replicas the restore of another stream may destroy.
+    #: Without `strays`, ask a standalone server for unloaded files of a missing stream. See `preflight/unloaded.py`.
+    probes_files: bool = False
+    #: Accounts and streams whose unloaded files a restore may destroy, or whose orphaned replicas that of another may.
     accept_loss_of: tuple[str, ...] = ()
     edit: t.Callable[[Snapshot], Snapshot] | None = None
     #: Gives the backup other consumers (see `Backup.redefined`). The snapshot needs no rewrite for that.
@@ -298,6 +300,11 @@ class Strays(t.Protocol):
 
     #: The orphaned replicas on servers that were not seen to follow the meta log at the start of the run.
     at_risk: tuple[Orphan, ...]
+    #: Whether it sees the servers that get the restore.
+    sees_server: bool
+
+    def unloadable(self, stream: str, backup: str) -> Json | None:
+        """The entry of `unloadable_streams` for a stream, with a remedy that uses the backup at this address."""
 
     def confirmed(self, stream: str) -> bool:
         """Whether the stream had stray copies in all looks at the start of the run."""

@@ -31,6 +31,7 @@ from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
 from .plan import look_at_target
 from .preflight.orphans import orphans_at_risk, refusal_for
+from .preflight.unloaded import refuse_unloadable
 from .rollback import rolling_back
 from .run import Run
 from .safety_backup import ReplacedStream
@@ -64,6 +65,7 @@ async def restore_stream(
     job = RestoreJob(backup, options, account, replaced, check, turn, may_be_empty=target is not None)
     async with contextlib.AsyncExitStack() as files:
         files.callback(directory.release)
+        refuse_unloadable(job)
         job = dataclasses.replace(job, backup=await interrupted_backup(job, files) or backup)
         await _protect_orphans(session, job)
         result = await _after_unfinished_merges(session, job)

@@ -410,6 +410,8 @@ def why_not_kept(facts: Facts) -> str:
         return "only part of the cluster was visible"
     if any(one["id"] in comparison.LOSSES for one in picture.get("findings") or ()):
         return "streams have lost messages"
+    if picture.get("unloadable_streams"):
+        return "servers cannot load some streams"
     if any(one["id"] in DIVERGED for one in picture.get("findings") or ()):
         return "servers have diverged or orphaned replicas"
     if cluster.left_out(picture):
@@ -502,6 +504,7 @@ def conclude(facts: Facts) -> Draft:
     report["next"] = _next(facts, found, cluster)
     if all(one["id"] != _QUORUM_LOST for one in found):
         report["next"][:0] = strays.steps(cluster.get("stray_copies") or (), str(facts.get("saved_in")))
+        report["next"][:0] = strays.repairs(cluster.get("unloadable_streams") or ())
     report["streams"] = _streams(facts, cluster)
     report["details"] = {"findings": found, "status": decision["status"], "only_on_dead": cluster.get("only_on_dead")}
     unproven = _unproven(facts, cluster)

@@ -11,7 +11,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import values
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
     count,
@@ -62,7 +62,7 @@ if t.TYPE_CHECKING:
 
 #: What the details take from the result of an account, unless it is empty.
 _OF_SET = ("vanished", "with_increments", "consistent")
-_OF_CLUSTER = ("scope", "stray_copies", "differing_replicas", "failed", "error", "msg")
+_OF_CLUSTER = ("scope", "stray_copies", "differing_replicas", "unloadable_streams", "failed", "error", "msg")
 _RULES = ("last", "hourly", "daily", "weekly", "monthly", "yearly", "days", "within", "recovery_window")
 # The next run may well succeed after these errors.
 _PASSING = (None, "store_unreachable", "store_failed", "locked", "lock_lost", "interrupted")
@@ -194,7 +194,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         seen = ask(CLUSTER_INFO, {"streams": "summary", "sample_interval": comparison.BRIEF}, own["system"])
         kept = {key: value for key, value in seen.items() if key in _OF_CLUSTER}
         facts["cluster"] = t.cast("Picture", kept)
-        if seen.get("stray_copies") or seen.get("differing_replicas"):
+        if seen.get("stray_copies") or seen.get("differing_replicas") or seen.get("unloadable_streams"):
             add_logins(ask, own, seen)
             facts["cluster"]["logins"] = seen.get("logins") or []
         facts.update({"streams": own["streams"], "exclude": own["exclude"], "saved_in": strays.place(own)})
@@ -334,7 +334,9 @@ def decide(facts: Facts) -> Decision:
     return {"plan": plan, "confirmed": True, "emptied": emptied, "given_up": given_up, "labels": labels, "keep": keep}
 
 
-def _selected(facts: Facts, result: t.Literal["stray_copies", "differing_replicas"]) -> list[tuple[str, StrayCopy]]:
+def _selected(
+    facts: Facts, result: t.Literal["stray_copies", "differing_replicas", "unloadable_streams"]
+) -> list[tuple[str, StrayCopy]]:
     """The entries about the chosen streams, each with its account as the list has it."""
     logins = of_cluster(ran(facts.get("cluster"))).logins
     return [
@@ -501,7 +503,8 @@ def _draft(facts: Facts) -> Draft:
             status = "would remove" if check else "removed"
             results.append(result_entry("remove old sets", name, status, _removed(pruned), pruned))
     astray = _stray_streams(facts) if facts.get("runs") else []
-    results += [result_entry("back up", one["name"], "failed", one["detail"]) for _account, one in astray]
+    unloaded = _selected(facts, "unloadable_streams") if facts.get("runs") else []
+    results += [result_entry("back up", one["name"], "failed", one["detail"]) for _account, one in (*astray, *unloaded)]
     differing = [one for _account, one in _selected(facts, "differing_replicas")] if facts.get("runs") else []
     warnings += [f"{one['name']}: {one['detail']}" for one in differing if not one["has_more"]]
     sent = facts.get("copies") or ()
@@ -525,14 +528,19 @@ def _draft(facts: Facts) -> Draft:
     report["changed"] = changed or any(one["result"].get("changed") for one in at_places)
     saves = strays.steps([one for _account, one in astray if one not in differing], str(facts.get("saved_in")))
     saves += [f"# {one['name']}: {one['remedy']}" for one in differing if one["has_more"]]
-    if astray:
+    saves += strays.repairs(one for _account, one in unloaded)
+    if astray or unloaded:
         # The saved copy comes first: a restore of an earlier backup would be refused.
-        gone = {label: path for label, path in gone.items() if all(label != one["name"] for _account, one in astray)}
-        names = listing([one["name"] for _account, one in astray], 4)
-        text = (
-            f"Did not back up {names}: a diverged replica has messages that clients cannot read. Earlier backups "
-            "are kept, and the account is not pruned."
-        )
+        labels = {label for own, one in (*astray, *unloaded) for label in (one["name"], f"{own} > {one['stream']}")}
+        gone = {label: path for label, path in gone.items() if label not in labels}
+        report["warnings"] = [one for one in warnings if not _calls_deleted(one, labels)]
+        # The module advises a restore for an account that seems to have no streams.
+        emptied = (run for run in facts["runs"] if run["backup"].get("error") == "account_emptied")
+        explained = {
+            f"{run['account']}: {sentence_of(run['backup'])}" for run in emptied if run["account"] in dict(unloaded)
+        }
+        bad = [one for one in bad if one not in explained]
+        text = _not_backed_up([one for _account, one in astray], [one for _account, one in unloaded])
         failure = facts.get("failure") or (_failure(bad) if bad else "")
         report.update({"failure": f"{text} {failure}".strip(), "acted": True})
         report["next"] = [*saves, *_after_loss(gone, back), commands.run("backup", {})]
@@ -562,6 +570,23 @@ def _with_purges(report: Draft, warnings: Warnings, protected: t.Container[str])
         report["sentence"] += f" Messages were purged from {listing(labels, 4)}."
         report["next"] = [*report.get("next", ()), commands.run("history", {})]
     return report
+
+
+def _not_backed_up(astray: t.Sequence[StrayCopy], unloaded: t.Sequence[StrayCopy]) -> str:
+    diverged = (
+        f"Did not back up {listing([one['name'] for one in astray], 4)}: a diverged replica has messages that clients "
+        "cannot read. Earlier backups are kept, and the account is not pruned."
+    )
+    names = listing([f"{one['name']} on {one['server']}" for one in unloaded], 4)
+    on_disk = f"Did not back up {names}: the server has the files, but cannot load them. Earlier backups are kept."
+    return " ".join([*([diverged] if astray else ()), *([on_disk] if unloaded else ())])
+
+
+def _calls_deleted(warning: Detail | str, labels: t.Container[str]) -> bool:
+    """The module sees only the account. It takes an unloadable stream for deleted, and protects its last backup."""
+    if isinstance(warning, str):
+        return False
+    return warning["code"] == "stream_deleted" and f"{warning.get('account')} > {warning.get('stream')}" in labels
 
 
 def _between_accounts(facts: Facts) -> list[str]:

@@ -309,7 +309,8 @@ def conclude(facts: Facts) -> Draft:
     if facts.get("failure") or failures:
         report.update({"acted": bool(runs), "next": [commands.run("restore", again)] if runs else []})
         astray = [one for run in shown for one in run["result"].get("stray_copies") or ()]
-        report["next"] = strays.steps(astray, str(facts.get("saved_in"))) or report["next"]
+        repairs = strays.repairs(one for run in shown for one in run["result"].get("unloadable_streams") or ())
+        report["next"] = [*strays.steps(astray, str(facts.get("saved_in"))), *repairs] or report["next"]
         report["failure"] = facts.get("failure") or restoring.describe_failures(runs)
         return restoring.close(report, facts, runs)
     if not plan:

@@ -24,10 +24,11 @@ from .report import (
     sentence_of,
 )
 from .shared import files, verdict
+from .shared.accounts import add_logins, of_cluster
 from .shared.facts import BaseDecision, BaseFacts, Output
-from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, STAT, Ask, checked, has_failed
+from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, CLUSTER_INFO, STAT, Ask, checked, has_failed
 from .shared.repository import account_names, store_login, store_options
-from .shared.results import AppliedStep, Apply, Diff, Difference
+from .shared.results import AppliedStep, Apply, Diff, Difference, Picture
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables, connection_of
 
@@ -117,6 +118,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     places, facts["unread"] = _places(ask, str(own["declared"]).rstrip("/"), names, every, optional)
     facts["accounts"] = names = list(places)
     facts["seen"] = [_compare(ask, own, name, places[name]) for name in names]
+    _refuse_unloadable(ask, own, facts)
     return decide(facts)
 
 
@@ -186,6 +188,34 @@ def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
         kept = ("steps", "confirm", "plan_ids", "warning_details")
         planned = t.cast("Apply", {key: value for key, value in planned.items() if key in kept})
     return {"account": account, "found": found, "planned": planned, "options": options}
+
+
+def _refuse_unloadable(ask: Ask, own: Variables, facts: Facts) -> None:
+    """Fail each plan that creates a stream whose files a server has not loaded.
+
+    The server would load them under the declared limits. Before 2.14, it deletes them if it cannot decrypt them.
+    """
+    creates = {
+        one["account"]: {step["stream"] for step in one["planned"].get("steps") or () if step["action"] == "create"}
+        for one in facts["seen"]
+    }
+    if own["allow_data_loss"] or not (own["system"] and any(creates.values())):
+        return
+    cluster: Picture = ask(CLUSTER_INFO, {"streams": False, "sample_interval": 0}, own["system"])
+    if cluster.get("scope") != "cluster":
+        why = sentence_of(cluster) if has_failed(cluster) else "state_system does not belong to the system account."
+        facts["unread"].append(f"Cannot check whether a server has unloaded files of the missing streams: {why}")
+    if cluster.get("unloadable_streams"):
+        add_logins(ask, own, cluster)
+    for one in facts["seen"]:
+        account = of_cluster(cluster).logins.get(one["account"]) or one["account"]
+        for stream in cluster.get("unloadable_streams") or ():
+            if account in (stream["account"], stream["account_id"]) and stream["stream"] in creates[one["account"]]:
+                text = (
+                    f"Creating stream {stream['stream']} can delete messages. {stream['detail']} {stream['remedy']} "
+                    "Once the directory is copied, state_allow_data_loss lets this runbook create the stream."
+                )
+                one["planned"] = {"failed": True, "error": "stream_unloadable", "msg": text}
 
 
 def decide(facts: Facts) -> Decision:

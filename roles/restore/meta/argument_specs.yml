@@ -31,6 +31,7 @@ argument_specs:
           - >-
             Connection options with system account credentials, used to detect diverged replicas. The run clears a
             diverged replica if the backup contains its messages, and otherwise refuses the restore.
+          - It also refuses to restore over the files of a stream that a server cannot load.
         type: raw
         default: "{{ jetstream_system | default({}) }}"
         version_added: 1.1.0

@@ -1,6 +1,7 @@
 ---
 state_accounts: "{{ jetstream_accounts | default([]) }}"
 state_account: ""
+state_system: "{{ jetstream_system | default({}) }}"
 state_declared: "{{ jetstream_declared | default('/etc/natsops') }}"
 state_against: live
 state_repository: "{{ jetstream_repository | default('/var/backups/nats') }}"

@@ -21,6 +21,14 @@ argument_specs:
           - Limit the run to this account. By default, all accounts are compared.
         type: str
         default: ""
+      state_system:
+        description:
+          - >-
+            Connection options with system account credentials. With them, the run does not create a stream whose files
+            a server has but cannot load, unless O(state_allow_data_loss=true).
+        type: raw
+        default: "{{ jetstream_system | default({}) }}"
+        version_added: 1.4.0
       state_declared:
         description:
           - >-

@@ -89,6 +89,8 @@ stream_recreated:
   restore: findings/test_advice_for_losses.py::test_a_restore_returns_the_old_messages_and_keeps_the_new
 stream_sourcing_stalled:
   step-down: findings/test_stalled_sourcing.py::test_a_stall_is_reported_until_a_new_leader_resumes
+stream_unloadable:
+  nats stream add: findings/test_unloadable.py::test_an_empty_meta_file_loses_nothing
 survivor_left_out:
   assess: runbooks/test_empty_servers.py::test_the_advice_brings_the_survivor_back
 writes_refused:

@@ -64,6 +64,7 @@ findings:
   stream_reset: test_gone_anyway.py::test_backup_and_assess_agree
   stream_single_copy: test_words_through_each.py::test_before_a_loss
   stream_sourcing_stalled: test_stalled_sourcing.py::test_a_stall_is_reported_until_a_new_leader_resumes
+  stream_unloadable: test_unloadable.py::test_an_empty_meta_file_loses_nothing
   streams_not_listed: test_words_cut_groups.py::test_a_server_that_does_not_list_its_streams
   survivor_left_out: test_empty_servers.py::test_a_cluster_without_its_survivor_is_never_green
   white_space_in_name: test_words_through_each.py::test_before_a_loss

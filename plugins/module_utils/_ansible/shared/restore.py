@@ -94,6 +94,7 @@ def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
         drop_unsupported=params["drop_unsupported"],
         critical=critical(params),
         reports_expiry=True,
+        probes_files=True,
         safety_backup=params["safety_backup"],
         safety_path=normal_path(params["safety_path"]) if params["safety_path"] else "",
         opens={name: params[name] for name in OPENS},
@@ -159,7 +160,7 @@ async def _no_strays() -> t.AsyncIterator[tuple[Strays | None, tuple[Note, ...]]
 
 def stray_finder(context: Context, session: Session) -> t.AsyncContextManager[tuple[Strays | None, tuple[Note, ...]]]:
     """What the option system shows of the account's copies, and warnings."""
-    if not (context.params["system"] and (session.js.clustered or session.js.linked)):
+    if not context.params["system"]:
         return _no_strays()
     from .strays import watching_strays  # noqa: PLC0415  most restores need nothing about clusters
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The option system of the modules that restore: it shows them the stray copies of their account."""
+"""The option system of the modules that restore: it shows them stray copies and unloadable streams."""
 
 from __future__ import annotations
 
@@ -11,11 +11,12 @@ import typing as t
 
 from ..._base.connection_options import INHERITED
 from ..._base.notes import Note
-from ..._cluster.findings import strays
+from ..._cluster.findings import strays, unloadable
 from ..._cluster.picture.inventory import list_streams
 from ..._cluster.picture.model import Picture
 from ..._cluster.watch import Watch, open_watch
 from ..._nats.errors import NatsError
+from ..._nats.model import Json
 from ..._nats.options import make_options
 from ..._nats.session import Session
 from ..._restore.model import Orphan, StrayCopy
@@ -34,11 +35,16 @@ class _Seen:
         self._session = session
         self._confirmed: set[str] = set()
         self.at_risk: tuple[Orphan, ...] = ()
+        self.sees_server = False
+        self._unloadable: dict[str, unloadable.Unloadable] = {}
 
     async def start(self) -> None:
         """Look until it is clear which streams have some."""
         found, picture = await strays.lasting(self._watch, await self._watch.look(), self._strays, _INTERVAL)
         own = self._account(picture)
+        self.sees_server = self._sees_server(picture)
+        every = unloadable.unloadable_in(picture) if self.sees_server else ()
+        self._unloadable = {one.stream: one for one in every if one.account == own}
         self._confirmed = {name for account, name in found if account == own}
         self.at_risk = tuple(
             Orphan(name, account == own, _states(one), strays.values(picture, one))
@@ -49,11 +55,19 @@ class _Seen:
     def _account(self, picture: Picture) -> str:
         return picture.accounts.get(self._session.account, self._session.account)
 
-    async def _strays(self, picture: Picture) -> dict[Key, strays.Stray]:
-        js, account = self._session.js, self._account(picture)
+    def _sees_server(self, picture: Picture) -> bool:
+        """False for a restore into another cluster."""
+        js = self._session.js
         here = any(one.server_id == js.connection.info.get("server_id") for one in picture.servers)
-        if not (picture.meta and (js.domain == picture.domain if js.linked else here)):
-            return {}  # a restore into another cluster
+        return js.domain == picture.domain if js.linked else here
+
+    def unloadable(self, stream: str, backup: str) -> Json | None:
+        return unloadable.values(self._unloadable[stream], backup) if stream in self._unloadable else None
+
+    async def _strays(self, picture: Picture) -> dict[Key, strays.Stray]:
+        account = self._account(picture)
+        if not (picture.meta and self._sees_server(picture)):
+            return {}
         names = await self._session.run(lambda api: list_streams(api, account))
         unknown = {(account, one.name) for one in picture.streams if one.name not in names}
         found = strays.strays_in(picture, unknown)
@@ -94,7 +108,7 @@ async def watching_strays(context: Context, session: Session) -> t.AsyncIterator
             seen = _Seen(await open_watch(options, stack), session)
             await seen.start()
         except NatsError as exc:
-            text = f"Could not check for diverged replicas with the credentials in the system option: {exc}"
+            text = f"Could not check for diverged replicas or unloadable streams with the system option: {exc}"
             yield None, (Note("not_compared", text, cause="stray_copies"),)
         else:
             yield seen, ()

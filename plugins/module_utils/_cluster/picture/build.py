@@ -135,6 +135,10 @@ def _server(
         sync_interval=sync / NS if sync else None,
         sync_always=bool(config.get("sync_always")),
         health=status if status == "ok" or not error else error,
+        health_errors=tuple(
+            (one.get("account") or "", one.get("stream") or "", one.get("error") or "")
+            for one in health.get("errors") or ()
+        ),
         clock_skew=skew(str(varz.get("now") or ""), sample.at),
         uptime=seconds(str(varz.get("uptime") or "")),
         streams=page.streams if page else 0,

@@ -45,6 +45,8 @@ class Server:
     sync_interval: float | None = None
     sync_always: bool = False
     health: str = ""
+    #: The account ID, stream and text of each error of its health check.
+    health_errors: tuple[tuple[str, str, str], ...] = ()
     clock_skew: float = 0.0
     uptime: float | None = None
     streams: int = 0

@@ -137,8 +137,8 @@ def loss_notes(vanished: t.Mapping[str, Vanished]) -> list[Note]:
 def _loss_note(name: str, gone: Vanished) -> Note:
     kept = f"kept in {listing(sorted(gone.sets), 5)} until"
     if not gone.exists:
-        text = f"stream {name} no longer exists. Its last backup is {kept} you accept the loss with given_up."
-        return Note("stream_deleted", text, cause="set_kept", stream=name)
+        text = f"stream {name} no longer exists, or its server cannot load it. Its last backup is {kept} you accept "
+        return Note("stream_deleted", text + "the loss with given_up.", cause="set_kept", stream=name)
     ending = "you restore them or accept the loss with given_up."
     if gone.cause == PURGED:
         end = moment(format_time(parse_ns(gone.since) + _PURGE_KEPT))

@@ -39,15 +39,19 @@ async def delete_probe(js: JetStream, name: str) -> None:
     await or_none(js.delete_stream(name), "stream_not_found")
 
 
-async def delete_leftover(js: JetStream, leftover: StreamInfo) -> None:
-    """Delete what an interrupted restore left. Raises OccupiedError if another client has taken it over."""
+async def delete_leftover(js: JetStream, leftover: StreamInfo, *, is_change: bool = True) -> None:
+    """Delete what an interrupted restore left. Raises OccupiedError if another client has taken it over.
+
+    Without `is_change`, this run has created it, as a probe.
+    """
     now = await js.find_stream(leftover.name)
     if now is None:
         return
     if not (marker_of(now) and now.is_same(leftover)):
         raise OccupiedError(f"Another client changed stream {now.name}.")
     await delete_if_there(js, now.name, now)
-    tracker.record()
+    if is_change:
+        tracker.record()
 
 
 async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock, *, replace: bool) -> None:

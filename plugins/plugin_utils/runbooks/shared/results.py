@@ -204,6 +204,8 @@ class Picture(Result, total=False):
     only_on_dead: list[Holding]
     stray_copies: list[StrayCopy]
     differing_replicas: list[StrayCopy]
+    #: They have only the fields that name a stream and a server, `detail` and `remedy`.
+    unloadable_streams: list[StrayCopy]
     simulation: Simulation
 
 
@@ -466,6 +468,7 @@ class Restore(Result, RestoredStream, total=False):
     account: str
     streams: list[RestoredStream]
     stray_copies: list[StrayCopy]
+    unloadable_streams: list[StrayCopy]
 
 
 class StreamBackup(Result, total=False):
@@ -731,6 +734,7 @@ class Diff(Result, total=False):
 class AppliedStep(t.TypedDict, total=False):
     object: str
     action: str
+    stream: str
     consumer: str
     status: str
     there: dict[str, t.Any]

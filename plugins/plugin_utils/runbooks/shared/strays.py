@@ -35,6 +35,11 @@ def place(own: BaseVariables) -> str:
     return f"{own['repository'].rstrip('/')}-salvage"
 
 
+def repairs(unloadable: t.Iterable[StrayCopy]) -> list[str]:
+    """What to do for `unloadable_streams` of a result."""
+    return [f"# {one['name']}: {one['remedy']}" for one in unloadable]
+
+
 def steps(strays: t.Iterable[StrayCopy], saved_in: str) -> list[str]:
     """What to run for `stray_copies` of a result. `saved_in`: see `place`."""
     by_server: dict[str, list[StrayCopy]] = {}
