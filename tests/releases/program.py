@@ -47,7 +47,8 @@ def shape(value, place=""):
     found = {f"{place} is there", f"{place} is {_TYPES[type(value)]}"}
     if isinstance(value, dict):
         for key, one in value.items():
-            found |= shape(one, ".".join([place, re.sub(r"\d{8}T\d{6}Z", "SET", key)]).lstrip("."))
+            name = re.sub(r"^A[A-Z2-7]{55}$", "ACCOUNT_ID", re.sub(r"\d{8}T\d{6}Z", "SET", key))
+            found |= shape(one, f"{place}.{name}".lstrip("."))
     elif isinstance(value, list):
         found = found.union(*(shape(one, f"{place}[]") for one in value))
     elif place.rpartition(".")[2] in _VERDICTS and isinstance(value, (str, bool)):
