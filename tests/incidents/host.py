@@ -71,14 +71,10 @@ class Host:
         return report
 
     def restore(self, variables: dict[str, Any]) -> Report:
-        """Run a restore. If it asks for consent, give it."""
+        """Run a restore. If it asks for a confirmation, give it."""
         report = self.run("restore", variables)
-        for _request in range(2):
-            if consent := reports.consent(report):
-                options = {**variables.get("restore_options", {}), **consent.get("restore_options", {})}
-                variables = {**variables, **consent, "restore_options": options}
-                report = self.run("restore", variables)
-        return report
+        consent = reports.consent(report)
+        return self.run("restore", {**variables, **consent}) if consent else report
 
     def saved_state(self) -> int:
         """When assess last saved the cluster state."""

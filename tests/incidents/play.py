@@ -111,9 +111,17 @@ class Play:
             return [*reports.restores(report), *reports.restores(self.host.run("history"))]
         return reports.restores(report) or ([_MERGE] if reports.plans(report, self._label) else [])
 
+    def _with_room(self, variables: dict[str, Any]) -> Report:
+        """Run a restore. If the stream is too full, raise its limits for that time, as the refusal advises."""
+        report = self.host.restore(variables)
+        if not reports.needs_room(report):
+            return report
+        with self.world.without_limit():
+            return self.host.restore(variables)
+
     def _run_restores(self, commands: list[dict[str, Any]]) -> tuple[Messages, Report]:
         """Returns the messages that they have destroyed, and the last report."""
-        done = [self.host.restore(one) for one in commands]
+        done = [self._with_room(one) for one in commands]
         self._said = {}
         return self._truth.restored(self.world.read()), done[-1]
 

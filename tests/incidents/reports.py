@@ -79,10 +79,13 @@ def leads_to_history(report: Report) -> bool:
     return ("history", {}) in _playbooks(report["next"])
 
 
+def needs_room(report: Report) -> bool:
+    """Whether a merge was refused because the stream's limits cannot hold all messages."""
+    return report["outcome"] == "refused" and "restore_options.allow_data_loss" in report["sentence"]
+
+
 def consent(report: Report) -> dict[str, Any] | None:
-    """The variables that a restore asks for: its confirmation, or consent to omit what exceeds the stream's limits."""
-    if report["outcome"] == "refused" and "restore_options.allow_data_loss" in report["sentence"]:
-        return {"restore_options": {"allow_data_loss": True}}
+    """The variables with the confirmation that a restore asks for."""
     return next(iter(restores(report)), None) if report["outcome"] == "planned" else None
 
 

@@ -82,6 +82,13 @@ class World:
             response = oracle.request(self.endpoint, f"STREAM.{operation}.{self._stream}", body, timeout=30)
             assert self.damaged or "error" not in response, response
 
+    @contextlib.contextmanager
+    def without_limit(self) -> Iterator[None]:
+        config = oracle.stream_info(self.endpoint, self._stream)["config"]
+        self._ask("UPDATE", {**config, "max_msgs": -1})
+        yield
+        self._ask("UPDATE", config)
+
     def restart(self) -> None:
         with self._down([self._holder()]):
             pass

@@ -34,6 +34,12 @@ def logged_merges(session: Session, now: State, records: merge_log.Merges) -> me
     return merge_log.in_effect(records, merge_log.target_of(session.js, session.account, now.stream), now)
 
 
+def served_backup(js: JetStream, backup: Manifest) -> bool:
+    """Whether the connection leads to the standalone server of a backup, and that has not restarted since."""
+    own = js.connection.info.get("server_id")
+    return not (js.clustered or js.linked) and bool(own) and backup.server.get("server_id") == own
+
+
 async def judge_live(
     session: Session,
     backup: Manifest,
@@ -55,13 +61,13 @@ async def judge_live(
     if consumers is not None:
         state = dataclasses.replace(state, durables={one.name: Durable.of(vars(one)) for one in consumers})
     restores = restores_since(before, merge_log.backup_id(backup), logged_merges(session, state, records))
-    evidence = Evidence(state.read_ns, restores, known)
+    evidence = Evidence(state.read_ns, restores, known, kept_running=served_backup(session.js, backup))
     verdict = judge(before, state, evidence)
-    urgent = is_urgent(verdict, evidence)
-    if not (verdict.wants and (thorough or urgent or verdict.replaced)):
+    is_unusual = is_urgent(verdict, evidence) or verdict.replaced
+    if not (verdict.wants and (thorough or is_unusual)):
         return verdict
     # Reading the last backup of each changed bucket would slow every run down.
-    stored = Stored.at(before, path) if path and urgent else None
+    stored = Stored.at(before, path) if path and is_unusual else None
     with contextlib.suppress(NatsError):  # a backup that is taken must still be committed
         return judge(before, state, await session.run(lambda js: with_answers(js, before, state, evidence, stored)))
     return verdict

@@ -108,7 +108,8 @@ class Evidence(t.NamedTuple):
 
     `at_ns`: the server time for which retention counts; 0 for none. `known`: the loss that an earlier comparison found.
     It stays until there is proof that the messages are back. `released`: a backup run has seen that proof.
-    `earlier`: states up to the earlier one, the oldest first.
+    `earlier`: states up to the earlier one, the oldest first. `kept_running`: the stream's only server has not
+    restarted since, so it has lost no disk.
     """
 
     at_ns: int = 0
@@ -118,6 +119,7 @@ class Evidence(t.NamedTuple):
     overlap: Overlap | None = None
     keys: Keys | None = None
     earlier: t.Sequence[State] = ()
+    kept_running: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -315,6 +317,11 @@ class _Case:
     def _has_logged_merge(self) -> bool:
         return any(one.is_merge for one in self._evidence.restores)
 
+    @property
+    def _is_unlogged(self) -> bool:
+        """Whether it was restored, and no log says how much of it. The restore can have read another copy."""
+        return not self._is_logged and (self._is_other or (self._is_merged() and not self._has_logged_merge))
+
     def _is_merged(self) -> bool:
         end = self._evidence.overlap
         # A plain restore keeps all sequences, and has no later message from before its own creation.
@@ -359,7 +366,8 @@ class _Case:
         # Only other backups were restored. That raises the sequences too, so they prove nothing.
         bypassed = bool(restores) and not any(one.own for one in restores) and (bool(known) or self._is_other)
         if self._survives or (has_history and not bypassed) or known is Kind.INCOMPLETE:
-            if not known:
+            # Acknowledgements can explain any number of missing jobs, also those that a restore has left out.
+            if not known and (not (self._now.traits.queue and self._is_other) or self._is_back()):
                 return self._of_same_stream()
             return Verdict(Kind.UNKNOWN if is_back is None else Kind.INCOMPLETE, lost=lost)
         if not (known or self._is_other):
@@ -431,8 +439,8 @@ class _Case:
             return Verdict(Kind.CONTINUED, removal=went, hidden_by=hidden_by)
         # A stream that came back empty keeps its creation time, and overwrites can hide its new first messages.
         overwritten = not self._survives and now.messages and now.first_seq > before.last_seq + 1
-        emptied = overwritten and went.cause in ("overwrites", "ttl")
-        may_mask = lost and (emptied or self._is_other) and not (self._is_logged or self._evidence.known)
+        emptied = overwritten and went.cause in ("overwrites", "ttl") and not self._evidence.kept_running
+        may_mask = lost and (emptied or self._is_unlogged) and not (self._is_logged or self._evidence.known)
         return Verdict(Kind.PURGED, lost=lost, may_mask_loss=bool(may_mask), removal=went, hidden_by=hidden_by)
 
     def _purged_messages(self) -> int:
@@ -465,7 +473,8 @@ class _Case:
             return 0, "overwrites" if has_history and went.messages else ""
         counts = self._counts() if self._new else None
         is_wiped = not self._survives and 2 * vanished >= before.subjects - keys.obsolete
-        return (vanished, "") if is_wiped or vanished > (counts.gaps if counts else self._new) else (0, "overwrites")
+        is_lost = is_wiped or self._is_unlogged or vanished > (counts.gaps if counts else self._new)
+        return (vanished, "") if is_lost else (0, "overwrites")
 
 
 def _retained(before: State, now: State | None, at_ns: int) -> int:

@@ -18,7 +18,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CRITICAL
 from ansible_collections.natsops.jetstream.plugins.module_utils._render import timeline
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, module_warnings, sentence_of
 from .shared import accounts, comparison, open_losses, verdict
@@ -94,9 +93,7 @@ def _of_account(found: Picture, newest: BackupSet, own: BaseVariables) -> Live:
     unread = (one for one in found.get("warning_details") or () if (one["cause"], one["account"]) == ("timeline", name))
     failure = failure or next((one["msg"] for one in unread), "")
     findings = {} if failure else open_losses.of_streams(found, name, own)
-    causes = {one["stream"]: one["cause"] for one in found.get("unproven") or () if one["account"] == name}
-    selector = Selector(causes, own["streams"], own["exclude"])
-    unproven = {stream: cause for stream, cause in causes.items() if stream in selector}
+    unproven = open_losses.unproven_of(found, name, own)
     return {"findings": findings, "unproven": unproven, "newest_set": newest["set"], "failure": failure}
 
 

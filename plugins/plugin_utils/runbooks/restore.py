@@ -55,6 +55,8 @@ class Facts(RestoreFacts, total=False):
     #: The losses from before the newest set, and why that is unknown for some accounts.
     earlier_losses: list[Finding]
     unsearched: list[str]
+    #: Why an earlier loss cannot be ruled out, by stream.
+    unproven: dict[str, str]
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
@@ -90,13 +92,15 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
 def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts) -> None:
     """Find the messages that the newest set cannot return, because it was taken after their loss."""
     compare = open_losses.comparer(ask, own)
-    facts.update({"earlier_losses": [], "unsearched": []})
+    facts.update({"earlier_losses": [], "unsearched": [], "unproven": {}})
     for source in (one["source"] for one in facts.get("previews", ())):
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         found = compare(f"{own['repository']}/{account_directory_name(source['account'])}", login)
         if has_failed(found):
             facts["unsearched"].append(verdict.because(f"earlier losses of {source['into']}", sentence_of(found)))
         for account in (found.get("account_ids") or {}).values():
+            causes = open_losses.unproven_of(found, account, own)
+            facts["unproven"].update({f"{account} > {stream}": cause for stream, cause in causes.items()})
             facts["earlier_losses"] += [
                 one
                 for findings in open_losses.of_streams(found, account, own).values()
@@ -107,6 +111,11 @@ def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts) -> None:
 
 def _with_earlier_losses(report: Draft, facts: Facts) -> Draft:
     """Lead to the backups that have what the newest set lacks."""
+    if "unproven" in facts and not (report["plan"] or facts["unsearched"]):
+        # The live streams show which of the losses that the set has noted are still open.
+        report["warnings"] = [one for one in details(report["warnings"]) if one["cause"] != "lost_before_set"]
+        verdict.append(report, open_losses.describe_unproven(facts["unproven"]))
+    report["details"]["unproven"] = list(facts.get("unproven", ()))
     if losses := facts.get("earlier_losses"):
         names = listing(dict.fromkeys(one["objects"][0] for one in losses), 4)
         text = f" The newest backup set was taken after messages were lost from {names}. To get them back, see next."

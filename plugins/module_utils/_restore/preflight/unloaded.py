@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import contextlib
 
+from ..._backup.continuity import served_backup
 from ..._base.changes import tracker
 from ..._base.text import count
 from ..._cluster.findings.unloadable import configure
@@ -56,7 +57,7 @@ def _may_have_files(js: JetStream, job: RestoreJob) -> bool:
         return False
     if options.strays and options.strays.sees_server:
         return False
-    served = manifest is not None and manifest.server.get("server_id") == js.connection.info.get("server_id")
+    served = manifest is not None and served_backup(js, manifest)
     return not (served and job.name == job.backup.stream)
 
 

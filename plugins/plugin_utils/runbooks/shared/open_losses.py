@@ -52,6 +52,13 @@ def of_streams(picture: Picture, account: str, own: BaseVariables) -> dict[str, 
     return {stream: findings for stream, findings in found.items() if stream in selector}
 
 
+def unproven_of(picture: Picture, account: str, own: BaseVariables) -> dict[str, str]:
+    """The selected streams of an account in which a loss cannot be ruled out, each with the cause."""
+    causes = {one["stream"]: one["cause"] for one in picture.get("unproven") or () if one["account"] == account}
+    selector = Selector(causes, own["streams"], own["exclude"])
+    return {stream: cause for stream, cause in causes.items() if stream in selector}
+
+
 def describe_unproven(causes: t.Mapping[str, str]) -> str:
     """The sentences about streams that can have lost messages without a finding. `causes`: by their labels."""
     hidden = [label for label, cause in causes.items() if cause != NOT_COMPARED]
