@@ -88,6 +88,8 @@ suspect:
     - Evidence that the backup may be missing messages, because the server lost, corrupted or omitted them.
     - C(count) is the number of affected messages (V(0) if unknown), and C(of) is the total in the stream.
       C(sequences) lists the known sequence numbers. C(kind) and C(text) describe the problem.
+    - For the C(kind) V(overwritten), both numbers count subjects. The missing ones were overwritten during the
+      snapshot, and their new values could not be read.
   type: dict
   returned: when the backup is suspect
 reason:

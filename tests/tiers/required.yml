@@ -146,6 +146,10 @@ ci:
   - integration/chaos/test_sample.py::test_every_replica_has_the_messages_when_a_restore_ends
   - integration/findings/test_unloadable.py::test_an_empty_meta_file_loses_nothing
   - integration/backup/test_last_good_copy.py
+  - integration/backup/test_busy_buckets.py::test_overwritten_keys_are_in_the_backup[2.15.3]
+  - integration/backup/test_busy_buckets.py::test_a_user_who_may_only_take_snapshots[2.15.3-1-directory]
+  - integration/backup/test_damaged_chains.py::test_a_chain_that_verifies_restores[gap-2.15.3]
+  - integration/backup/test_damaged_chains.py::test_a_chain_that_verifies_restores[gap-2.14.10]
   - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[info-1-directory]
   - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[drill-1-encrypted]
   - integration/backup/test_retention_contract.py::test_a_key_that_opens_no_data_is_no_damage

@@ -23,7 +23,7 @@ from .._nats.model import Json
 from .._repository.checks.backup import Backup
 from .._repository.checks.batch import CheckResult, Share, check_backups
 from .._repository.checks.reader import BackupReader, Query, RepositoryReader
-from .._repository.checks.records import checked_json, drilled_json, last_drill
+from .._repository.checks.records import checked_json, drilled_json, last_drill, suspect_warning
 from .._repository.checks.summary import account_in, describe_set
 from .._repository.errors import PathError
 from .._repository.expiry import Expiry
@@ -80,6 +80,7 @@ class _Row(t.NamedTuple):
     passed: Json
     reader: BackupReader
     times: Manifest | None
+    suspect: Note | None
 
 
 async def backup_info(context: Context) -> Outcome:
@@ -135,9 +136,13 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     warnings: list[Note] = []
     if params["timeline"]:
         values |= _timeline(of_reader, rows, (streams, exclude), warnings, stop)
-    warnings += [*found.warnings, *found.lost]
+    # Many sets can share a suspect backup.
+    suspects = list(dict.fromkeys(row.suspect for row in rows if row.suspect))
+    warnings += [*found.warnings, *found.lost, *suspects]
     warnings += [Note("no_backup", f"No backups found in {path}.", cause="empty")] if empty else []
-    sentence = backups_sentence(path, listed, level) if opened else sets_sentence(path, sets)
+    sentence = (
+        backups_sentence(path, listed, level, [one.stream for one in suspects]) if opened else sets_sentence(path, sets)
+    )
     if params["timeline"]:
         sentence += f" The timeline has {count(len(values['timeline']), 'event')}."
     if closed := [one for one in found.lost if one.cause == "set_unusable"]:
@@ -185,9 +190,8 @@ def _rows(
         passed = one.backup if one.backup.stream else with_empty_warning(one.backup)
         manifest = one.backup.manifest if one.backup.valid else None
         times = manifest and dataclasses.replace(manifest, files=(), consumers=(), deleted=None)
-        rows.append(
-            _Row(entry, entry if passed is one.backup else {**entry, **describe(passed)}, readers[passed.path], times)
-        )
+        passed_entry = entry if passed is one.backup else {**entry, **describe(passed)}
+        rows.append(_Row(entry, passed_entry, readers[passed.path], times, suspect_warning(one.backup, one.checked)))
     # An archive removes sets whose moments are all in a later one.
     return [row for row in rows if row.reader.remains(row.entry["path"])]
 

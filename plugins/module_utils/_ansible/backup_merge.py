@@ -80,23 +80,24 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
         lacking = lacking_room(os.path.dirname(dest), need)
     if lacking:
         raise PathError(f"{lacking} Free up space, or choose another dest.", error="no_space")
+    notes = list(idle)
     meter.plan([bytes_in(one.source) for _name, one, _backup in wanted])
     if context.check_mode:
-        values["streams"] = [_make(name, one, backup, directory[name], "", stop) for name, one, backup in wanted]
-        return Outcome(True, values, warnings=idle, sentence=merge_sentence(values, context.took, check=True))
+        values["streams"] = [_make(name, one, backup, directory[name], "", stop, notes) for name, one, backup in wanted]
+        return Outcome(True, values, warnings=tuple(notes), sentence=merge_sentence(values, context.took, check=True))
     with Staging(dest) as staging, os_errors(dest):
         whole = staging.stage if alone else staging.make("whole")
         made = []
         for name, one, backup in wanted:
             stage = os.path.join(whole, name)
-            made.append(_make(name, one, backup, directory[name], stage, stop))
+            made.append(_make(name, one, backup, directory[name], stage, stop, notes))
             sync_directories([stage])
         sync_directories([] if alone else [whole])
         if is_dir(dest):
             os.rmdir(dest)
         staging.publish(os.path.join(whole, wanted[0][0]) if alone else whole, dest)
     values["streams"] = made
-    return Outcome(True, values, warnings=idle, sentence=merge_sentence(values, context.took, check=False))
+    return Outcome(True, values, warnings=tuple(notes), sentence=merge_sentence(values, context.took, check=False))
 
 
 def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work], tuple[Note, ...]]:
@@ -157,8 +158,10 @@ def _there(directory: str, one: Wanted, backup: Backup) -> bool:
     return there.manifest == backup.manifest if _copies(one, backup) else there.manifest.merged == mark_of(backup, one)
 
 
-def _make(name: str, one: Wanted, backup: Backup, directory: str, stage: str, stop: t.Callable[[], bool]) -> Json:
-    """Make the backup in the new directory `stage`. If that is empty, only check that it is possible."""
+def _make(
+    name: str, one: Wanted, backup: Backup, directory: str, stage: str, stop: t.Callable[[], bool], notes: list[Note]
+) -> Json:
+    """Make the backup in the new directory `stage`, and add to `notes`. Without a `stage`, only check that it can."""
     with meter.stream(name, bytes_in(one.source)):
         if _copies(one, backup):
             inspect(one.source, "digest", stop).require_valid()
@@ -167,10 +170,13 @@ def _make(name: str, one: Wanted, backup: Backup, directory: str, stage: str, st
                 link_stream(
                     one.source, stage, copy=os.stat(one.source).st_uid != os.stat(os.path.dirname(stage)).st_uid
                 )
+            notes += [backup.suspicion.sentence(backup.stream)] if backup.suspicion else []
             return _json(name, directory, "copied", one, None, backup)
         if stage:
             make_directory(stage)
-        return _json(name, directory, "merged", one, merge(one, stage, stop, functools.partial(meter.moved, name)))
+        done = merge(one, stage, stop, functools.partial(meter.moved, name))
+        notes += [done.suspicion.sentence(backup.stream)] if done.suspicion else []
+        return _json(name, directory, "merged", one, done)
 
 
 def _json(

@@ -139,7 +139,6 @@ class _Export:
             chosen = self._selection.as_of(self.wanted.before_ns if chained(backup) else None)
             source = Source(backup, data, chosen, stop)
             self._complete = source.complete
-            self._warnings += source.warnings
             if self._object:
                 stored = StoredObject(source, self._object)
                 self._write(stored.content(self._summary.add))
@@ -147,6 +146,7 @@ class _Export:
             else:
                 self._write_lines(source.batches())
                 self._warnings += unmatched_filters(source.unmatched, chosen, "message")
+            self._warnings += source.warnings
 
     async def revisions(self, source: AccountSource | StreamSource, spool: Spool) -> Outcome:
         """Export the revisions of the key. Unless the options name one backup, that reads all retained ones."""

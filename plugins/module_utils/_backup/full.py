@@ -31,6 +31,7 @@ from .._repository.errors import SnapshotError, VerificationError
 from .._repository.local.directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
 from .._repository.manifest import MOST_DELETED, ConsumerRecord, FileDigest, Manifest, SourceRecord, readable
 from .._repository.results import StreamResult
+from .._snapshot.batch import sequences_of
 from .._snapshot.check.file import check_file
 from .._snapshot.check.quick import settle_end
 from .._snapshot.ranges import Ranges
@@ -46,8 +47,7 @@ from .receive import Received, Receiver, fitted
 _DATA = "data"
 # Bytes of a stream that is checked and written without a thread.
 _SMALL = 64 * 1024
-# Limits for naming the missing sequences: how many to look at, and how many deleted ones the server may list.
-_MOST_LOOKED_AT = 1_000_000
+# To name the missing sequences, the server may list so many deleted ones.
 _MOST_DELETED = 100_000
 # The server reports lost messages only together with the list of deleted ones. A long list is not asked for.
 _FEW_DELETED = 1_000
@@ -86,8 +86,6 @@ async def _transfer(
     def conclude() -> StreamResult:
         report = counted_if_short(snapshot.config, state, after, early or check(), data)
         judgement = judge_completeness(source.info, after, snapshot.config, state, report, data)
-        if judgement.suspicion:
-            notes.append(judgement.suspicion.sentence(name))
         return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes, sources)
 
     # For a small stream, each change of the thread costs as much as a step.
@@ -319,20 +317,22 @@ def judge_completeness(
     before: StreamInfo, info: StreamInfo, config: Json, state: StreamState, report: SnapshotReport, data: str
 ) -> Judgement:
     """Compare a snapshot with its stream `before` it, and `info` after it. It may read the file `data`."""
-    fewer = suspect.missing_count(state, report)
-    after = info.state
-    kept = info.created == before.created and _kept_all(config, state, info)
-    missing: tuple[str, ...] = ()
-    if fewer and kept and after.deleted is not None:
-        missing = _missing(state, after, fewer, data)
+    after, same = info.state, info.created == before.created
+    kept = same and _kept_all(config, state, info)
+    # Another replica can still have a message that the leader had deleted.
+    leaders = {(one.cluster or {}).get("leader") for one in (before, info)}
+    one_leader = int(config.get("num_replicas") or 1) == 1 or len(leaders) == 1
+    missing = None
+    if suspect.missing_count(state, report) and same and (kept or one_leader):
+        missing = _missing(state, after, data)
     suspicion = suspect.find_suspicion(config, state, report, kept=kept, lost=after.get("lost"), missing=missing)
     return Judgement(after, kept, suspicion)
 
 
-def _missing(state: StreamState, after: StreamState, fewer: int, data: str) -> tuple[str, ...]:
-    """The sequences that are in the stream and not in the archive; empty if they are not certain."""
-    first, last = state.first_seq, state.last_seq
-    deleted = {int(sequence) for sequence in after.deleted or ()}
-    sequences = (one for batch in open_snapshot(data, known=state.bytes).batches() for one in batch.sequences)
-    found = suspect.missing_sequences(sequences, first, last, deleted, _MOST_LOOKED_AT)
-    return suspect.as_ranges(found) if found is not None and len(found) == fewer else ()
+def _missing(state: StreamState, after: StreamState, data: str) -> Ranges | None:
+    """The messages that the stream had before and `after` its snapshot, and that the file `data` lacks."""
+    held = suspect.listed_sequences(after, Ranges.of(sorted(after.deleted or ())))
+    if not held:
+        return None
+    stored = sequences_of(open_snapshot(data, known=state.bytes).batches())
+    return held.between(state.first_seq, state.last_seq).without(stored)

@@ -14,7 +14,7 @@ import os
 import time
 import typing as t
 
-from .._base.directories import remove_file, remove_path
+from .._base.directories import lacking_room, remove_file, remove_path
 from .._base.files import create_file, make_directory, write_new
 from .._base.notes import Note
 from .._base.threads import Worker, in_thread
@@ -25,6 +25,7 @@ from .._nats.hops import is_far
 from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.compare import keeps_position
+from .._repository.checks.suspect import OVERWRITTEN
 from .._repository.errors import SnapshotError
 from .._repository.local.consumer_states import given_up
 from .._repository.local.directory import BACKUP_JSON, DATA_V2, MANIFEST
@@ -41,6 +42,7 @@ from .._snapshot.reader import open_snapshot
 from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
 from .options import Transfer
+from .positions import overwritten_subjects, replaces_messages
 from .preflight import Source, read_sources, server_of, stored_config
 from .receive import Receiver, fitted
 from .tail.cache import DeletionCache, Entry, name_of
@@ -132,6 +134,8 @@ async def take_increment(
             config=config,
             state=state,
             exact=True,
+            # The increment has the new values of the keys that the snapshot lacks.
+            suspect=None if manifest.suspect and manifest.suspect.kind == OVERWRITTEN else manifest.suspect,
             consumers=records,
             server=server_of(js, source),
             started_at=taken,
@@ -262,9 +266,12 @@ def _empty_backup(js: JetStream, source: Source, directory: str) -> Backup:
 
 
 async def at_one_moment(
-    js: JetStream, source: Source, result: StreamResult, stage: str, worker: Worker
+    js: JetStream, source: Source, result: StreamResult, config: Json | None, stage: str, worker: Worker
 ) -> StreamResult:
-    """The full backup in `stage`, merged with an increment. If none can be taken, `torn` of the result says why."""
+    """The full backup in `stage`, merged with an increment. If none can be taken, `torn` of the result says why.
+
+    The backup is then suspect if it lacks overwritten subjects. `config` is saved in place of the stream's own.
+    """
     manifest = t.cast("Manifest", result.manifest)
     directory = os.path.join(stage, "snapshot")
     names = [MANIFEST, *(file.name for file in manifest.files)]
@@ -274,13 +281,21 @@ async def at_one_moment(
         _move(names, stage, directory)
         return inspect(directory, "none")
 
+    def put_back() -> None:
+        _move(names[1:], directory, stage)
+        remove_path(directory)
+        write_new(os.path.join(stage, MANIFEST), manifest.dump())
+
     before = await worker.call(put_aside)
-    added = await take_increment(js, source, before, stage, worker, limits=_PATIENT)
+    added = lacking_room(stage, before.size) or await take_increment(
+        js, source, before, stage, worker, config, _PATIENT
+    )
     if isinstance(added, str):
-        await worker.call(lambda: _move(names, directory, stage))
+        if replaces_messages(manifest.config) and manifest.suspect is None:
+            manifest = dataclasses.replace(manifest, suspect=await overwritten_subjects(js, manifest, before.data))
+        await worker.call(put_back)
+        return dataclasses.replace(result, manifest=manifest, torn=str(added))
     await worker.call(lambda: remove_path(directory))
-    if isinstance(added, str):
-        return dataclasses.replace(result, torn=str(added))
     merged = await in_thread(lambda stop: _merged(stage, manifest.verified, stop))
     return dataclasses.replace(result, manifest=merged, bytes=result.bytes + added.bytes)
 

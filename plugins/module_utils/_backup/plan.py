@@ -169,7 +169,7 @@ async def plan_backup(
     if source is None:
         source = await session.run(read)
     manifest = base.manifest if base else None
-    reason = why_transfer(base, source, force=options.force)
+    reason = why_transfer(base, source, force=options.force, retries=not options.seamless)
     if reason is None and (options.renew or (manifest and _was_merged(session, manifest, source, target))):
         reason = Reason(Cause.CHANGED)
     if reason is None:
@@ -267,8 +267,11 @@ def refuse_newer_backup(backup: Backup | None) -> None:
             raise NewerBackupError(problem.message)
 
 
-def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> Reason | None:
-    """Why the stream has to be transferred; None if its backup is good and the stream has not changed since."""
+def why_transfer(backup: Backup | None, source: Source, *, force: bool, retries: bool) -> Reason | None:
+    """Why the stream has to be transferred; None if its backup is good and the stream has not changed since.
+
+    `retries`: also repeat a backup whose manifest already says that it is suspect.
+    """
     if force:
         return Reason(Cause.FORCED)
     if backup is None:
@@ -281,13 +284,11 @@ def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> Reaso
     if drilled is not None and drilled.damage:
         # A drill also finds damage that no check of the files finds. The new backup has no drill: this happens once.
         return Reason(Cause.SUSPECT, drilled.damage)
-    if not _is_current(backup.manifest, source):
-        return Reason(Cause.CHANGED)
     suspect = backup.manifest.suspect
     doubt = why_suspect(backup, last_check(backup))
-    if doubt and (suspect is None or suspect.retry):
+    if doubt and (suspect is None or (suspect.retry and retries)):
         return Reason(Cause.SUSPECT, doubt)
-    return None
+    return None if _is_current(backup.manifest, source) else Reason(Cause.CHANGED)
 
 
 def why_full(
@@ -303,7 +304,7 @@ def why_full(
         return "mode is full"
     if manifest is None or why.cause is not Cause.CHANGED:
         return "an incremental backup requires a usable previous backup"
-    if manifest.suspect is not None:
+    if manifest.suspect is not None and not options.seamless:
         return "the previous backup may be missing messages"
     if source.merged:
         return "a backup was merged into the stream"

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import os
+import typing as t
 
 from .._base.directories import lacking_room, remove_path
 from .._base.files import make_directories
@@ -21,6 +22,7 @@ from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
 from .._repository.checks.backup import inspect
+from .._repository.checks.suspect import OVERWRITTEN
 from .._repository.errors import (
     InvalidBackupError,
     SnapshotError,
@@ -105,15 +107,27 @@ async def transfer_if_changed(
         if isinstance(plan, Incremental):
             increment = await _increment(session, plan, target.previous, options, staging, writer)
             if isinstance(increment, StreamResult):
-                return dataclasses.replace(increment, path=target.path, reason=str(plan.reason))
+                return _warned(dataclasses.replace(increment, path=target.path, reason=str(plan.reason)))
             plan = Full(plan.source, plan.reason, increment)
         async with slot or no_slot():
-            return dataclasses.replace(await _full(session, plan, options, staging, writer), path=target.path)
+            result = await _full(session, plan, options, staging, writer)
+            return _warned(dataclasses.replace(result, path=target.path))
+
+
+def _warned(result: StreamResult) -> StreamResult:
+    """The result, with a warning if its backup is suspect."""
+    if result.manifest is None or result.manifest.suspect is None:
+        return result
+    note = result.manifest.suspect.sentence(result.stream)
+    if result.torn and note.cause == OVERWRITTEN:
+        note = note.reworded(f"{note} The new values could not be added: {result.torn.rstrip('.')}.")
+    return dataclasses.replace(result, warnings=(*result.warnings, note))
 
 
 async def _full(session: Session, plan: Full, options: BackupOptions, staging: Staging, writer: Worker) -> StreamResult:
-    if plan.reason.cause is Cause.SUSPECT and options.verify != "none":
-        # A full check found the damage. A quick check of the new backup would miss it.
+    unread = isinstance(plan.instead, Note) and plan.instead.kind == "increment_failed"
+    if (plan.reason.cause is Cause.SUSPECT or unread) and options.verify != "none":
+        # A quick check of the new backup would miss a corrupt message. To an increment, it looks like a deleted one.
         options = dataclasses.replace(options, verify="full")
     for left in range(_ATTEMPTS - 1, -1, -1):
         try:
@@ -125,6 +139,10 @@ async def _full(session: Session, plan: Full, options: BackupOptions, staging: S
                 raise
     if options.mode == "full":
         return dataclasses.replace(result, reason=str(plan.reason))
+    suspicion = result.manifest.suspect if result.manifest else None
+    if unread and suspicion and suspicion.kind in ("missing", "damaged"):
+        why = "the server cannot read some messages"
+        plan = dataclasses.replace(plan, instead=t.cast("Note", plan.instead).reworded(why))
     result = result if plan.first else _with_full_reason(result, plan.reason, plan.instead)
     return dataclasses.replace(result, reason=f"{plan.reason}. Took a full backup: {plan.instead}")
 
@@ -212,8 +230,8 @@ async def _transfer(
 
         return await from_messages(js, source, options.config, stage, writer)
     result = await transfer(js, source, options, stage, writer)
-    if source.held and result.manifest and (info := await torn_stream(js, source, result.manifest)):
+    if result.manifest and (info := await torn_stream(js, source, result.manifest)):
         from .increment import at_one_moment  # noqa: PLC0415  as in _increment
 
-        return await at_one_moment(js, dataclasses.replace(source, info=info), result, stage, writer)
+        return await at_one_moment(js, dataclasses.replace(source, info=info), result, options.config, stage, writer)
     return result

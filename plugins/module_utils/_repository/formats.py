@@ -147,7 +147,7 @@ SET: s.Shape = s.record(
 )
 CHECKED: s.Shape = s.record(
     {"identity": s.name, "time": s.moment, "valid": s.flag, "problems": s.listed(s.text)},
-    {"engine": s.text},
+    {"engine": s.text, "suspect": _SUSPECT},
     only=True,
 )
 DRILLED: s.Shape = s.record(

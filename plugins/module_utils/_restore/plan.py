@@ -21,6 +21,7 @@ from .._nats.subjects import check_stream_name
 from .._nats.unfinished import unfenced
 from .._repository.checks import compare
 from .._repository.checks.backup import warnings_of
+from .._repository.checks.records import with_known_corruption
 from .._repository.errors import RestoreError
 from .._repository.local.chain import chained
 from .._repository.local.open_data import require_digest
@@ -131,7 +132,11 @@ async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
     backup, fitted = with_fitting_replicas(backup, config, tiers_of(job.target.account))
     config, notes = checks.supported_config(config, backup.consumers, js, options.drop_unsupported)
     config, relaxed = await possible_config(js, config, job.target.streams)
-    notes = [*warnings_of(backup), *notes, *(relaxed_warning(job.name, field) for field in relaxed)]
+    notes = [
+        *warnings_of(with_known_corruption(backup)),
+        *notes,
+        *(relaxed_warning(job.name, field) for field in relaxed),
+    ]
     result = RestoreResult(job.name, "unchanged", backup.address, after=config, warnings=tuple(notes), relaxed=relaxed)
     create = Plan(Action.CREATE, backup, Choice(plain_requests(js, config, backup)), result)
     plan = await _examine(js, job, create, job.listed)

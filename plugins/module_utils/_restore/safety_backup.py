@@ -35,6 +35,7 @@ from .._nats.session import Session
 from .._nats.unfinished import accepts_publishers
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect
+from .._repository.checks.suspect import OVERWRITTEN
 from .._repository.errors import BackupError, ConflictError, RestoreError
 from .._repository.local import safety
 from .._snapshot.errors import FormatError
@@ -206,11 +207,15 @@ class ReplacedStream:
             return found
         path, options = self.directory.new(), BackupOptions(config=(self.old or info).config, reads_memory=True)
         result = await backup_stream(self.session, self.stream, path, options, check=False)
-        self.notes += [note for note in result.warnings if note not in self.notes]
+        self.notes += self._lasting(result.warnings)
         found = await in_thread(lambda stop: inspect(path, "digest", stop, address=self.directory.address(path)))
         found.require_valid()
         await to_its_end(lambda _stop: self.directory.save(path))
         return found
+
+    def _lasting(self, notes: t.Iterable[Note]) -> list[Note]:
+        """The new warnings of a safety backup. One that misses overwritten keys is repeated behind the fence."""
+        return [one for one in notes if one not in self.notes and one.cause != OVERWRITTEN]
 
     def _newest(self) -> Backup | None:
         paths = [one for one in self.directory.paths() if os.path.dirname(one) == self.directory.directory]

@@ -20,8 +20,9 @@ from .._nats.api import JetStream
 from .._nats.model import Json
 from .._nats.release_lines import Line
 from .._repository.checks.backup import Backup
+from .._repository.checks.records import with_known_corruption
 from .._repository.errors import InvalidBackupError, RestoreError
-from .._repository.local.chain import chained, lies_between, manifest_of, open_messages, selection_in, summed
+from .._repository.local.chain import chained, lies_between, manifest_of, omissions, open_messages, selection_in, summed
 from .._repository.local.messages import differences, require_readable
 from .._repository.local.open_data import lasting_path, open_data, require_digest
 from .._repository.manifest import ConsumerRecord, up_to
@@ -70,6 +71,8 @@ def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
             return "this server version reads only V1"
         if _index_version(backup) > js.line.index_version:
             return "this server version cannot read the index and would restore deleted messages"
+    if _would_lose_block(backup):
+        return "the server would drop intact messages together with a corrupt one"
     if _has_early_index(backup):
         return "the index may be stale, so the server could restore deleted messages"
     if backup.format == "V1" and (in_memory or config["name"] != backup.stream):
@@ -104,6 +107,13 @@ def _index_version(backup: Backup) -> int:
     if backup.report is not None:
         return backup.report.index_version
     return Line.of(str(backup.manifest.server.get("version"))).index_version if backup.manifest else 0
+
+
+def _would_lose_block(backup: Backup) -> bool:
+    """Whether the snapshot has a corrupt record, and no current index. A server then drops the rest of its block."""
+    rebuilds = not backup.exact or (backup.manifest is not None and bool(backup.manifest.merged))
+    found = with_known_corruption(backup).suspicion if rebuilds and not backup.derived else None
+    return found is not None and found.kind == "damaged"
 
 
 def _has_early_index(backup: Backup) -> bool:
@@ -278,7 +288,7 @@ def selected_backup(
         content={"largest": largest[0], "largest_seq": largest[1]} if largest else None,
     )
     return dataclasses.replace(
-        backup,
+        backup.suspected(omissions(backup, snapshot)),
         config=_config_at(backup, snapshot),
         state=rewritten.state,
         manifest=manifest_of(backup.manifest, snapshot, rewritten) if backup.manifest else None,

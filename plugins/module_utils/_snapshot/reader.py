@@ -11,12 +11,15 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .._nats.model import StreamState
-from .batch import Batch, messages_of
+from .batch import Batch, messages_of, sequences_of
 from .check.engine import Engine, cached, choose
+from .codec.highway import key_of
 from .codec.s2 import Path, Stop, frames_of
 from .data import MOST_CONFIG, Allowance, Metadata, allowance, size_of, too_large
 from .errors import FormatError
+from .ranges import Ranges
 from .v1.blocks import Block, block_number, only_messages, read_blocks, without_index
+from .v1.checksums import CHECKSUM_COST, damaged
 from .v1.index import IndexReader, StreamIndex, decode_early
 from .v1.reader import BLOCK_INDEX, INDEX, OWNER, TarWalker, decode_consumer_positions, decode_json
 from .v1.rebuild import rebuilt
@@ -45,6 +48,22 @@ class Consumer:
     doubt: str = field(default="", compare=False)
 
 
+@dataclass
+class Omitted:
+    """The messages that a snapshot's state counts, and that reading it did not return. `sequences` can be unknown.
+
+    A server goes on counting a message that is corrupt on its disk. It leaves it out of a V2 snapshot, and copies it
+    into a V1 snapshot with its wrong checksum.
+    """
+
+    count: int = 0
+    sequences: Ranges = field(default_factory=Ranges)
+
+    def set(self, sequences: Ranges) -> None:
+        """Record exactly these."""
+        self.count, self.sequences = sequences.count, sequences
+
+
 @dataclass(frozen=True)
 class Snapshot:
     """An opened snapshot. Only its head is in memory. Its messages can be read repeatedly.
@@ -59,6 +78,9 @@ class Snapshot:
     - rebuilt: index and state follow from the messages, because the server's index is older than they are.
     - signed_as: V1 only, the stream name in the checksums of its records.
     - edit: changes each batch that is read. Then no block can be copied unread.
+    - checks: V1 only, leave out the records with a wrong checksum. Written into a new snapshot, such a record would
+      pass for intact, or make the server drop the rest of its block.
+    - omitted: known after all messages were read. Copies of a snapshot share it.
     """
 
     path: Path
@@ -75,6 +97,8 @@ class Snapshot:
     edit: Callable[[Batch], Batch] | None = None
     rebuilt: bool = False
     signed_as: str = ""
+    checks: bool = False
+    omitted: Omitted = field(default_factory=Omitted, compare=False)
 
     @property
     def end_for_consumers(self) -> int:
@@ -84,7 +108,7 @@ class Snapshot:
     @property
     def engine(self) -> Engine:
         """The engine for reading all messages."""
-        return choose(max(self.known, size_of(self.path)))
+        return choose(max(self.known, size_of(self.path)) * (CHECKSUM_COST if self.checks else 1))
 
     def batches(self, stop: Stop = None) -> Iterator[Batch]:
         """Return every message by rising sequence. No batch is empty. Raises FormatError for damage, and OSError.
@@ -98,11 +122,23 @@ class Snapshot:
         return messages_of(self.batches(stop), payloads)
 
     def _stored(self, stop: Stop) -> Iterator[Batch]:
+        state, found = self.state, 0
+        for batch in self._in_file(stop):
+            found += len(batch)
+            yield batch
+        if self.format == "V2" and found < state.messages and not (stop is not None and stop()):
+            span = Ranges.span(state.first_seq, state.last_seq)
+            if span.count == state.messages:
+                self.omitted.set(span.without(sequences_of(self._in_file(stop))))
+            else:
+                self.omitted.count = state.messages - found
+
+    def _in_file(self, stop: Stop) -> Iterator[Batch]:
         if self.format == "V2":
             yield from SnapshotScanner(self.engine).read(self.path, stop, allowance(self.path, self.known))
             return
         last = 0
-        for block in read_blocks(self.path, stop, self.known):
+        for block in read_blocks(self.path, stop, self.known, self.engine):
             for batch in self.live_in(block):
                 if batch.first <= last:
                     message = f"sequence {batch.first} is out of order after {last}"
@@ -113,10 +149,17 @@ class Snapshot:
     def live_in(self, block: Block) -> Iterator[Batch]:
         """The messages of a V1 block that are part of the stream, by the index, or else by the tombstones."""
         for batch in map(only_messages, block.records(self.signed_as)):
+            wrong = damaged(batch, key_of(self.signed_as, block.number)) if self.checks else []
+            if len(wrong) == len(batch) > 1:
+                wrong = []  # that is no flipped bit: the server has used another key
             if self.index is not None:
                 batch = self.index.of(block.number).live(batch, self.index.first_seq)
             elif self.tombstones:
                 batch = batch.where(one not in self.tombstones for one in batch.sequences)
+            if wrong:
+                corrupt = sequences_of((batch.among(Ranges.of(wrong)),))
+                self.omitted.set(self.omitted.sequences.joined(corrupt))
+                batch = batch.without(corrupt)
             if batch:
                 yield batch
 

@@ -320,6 +320,8 @@ def _trends(facts: Facts, skipped: t.Container[str]) -> t.Iterator[Finding]:
         if problem["id"] in TRENDS and (account := index.of_stored(problem["account"])) not in skipped:
             remedy = "Verify the backups." if problem["id"] == "sets_unverified" else ""
             yield _finding(problem["id"], "warning", [account], problem["text"], remedy)
+        elif problem["id"] == "backup_suspect" and (account := index.of_stored(problem["account"])) not in skipped:
+            yield _finding(problem["id"], "warning", [f"{account} > {problem['stream']}"], problem["text"], "")
 
 
 def _unprotected(facts: Facts, picture: Picture) -> t.Iterator[Finding]:

@@ -113,6 +113,7 @@ def conclude(facts: Facts) -> Draft:
     evidence: list[str] = []
     bad: list[str] = []
     earlier: list[str] = []  # No new backup repairs these.
+    suspects: list[str] = []
     total = left = 0
     seen = ran(facts.get("seen")).get("results") or ()
     if seen and all(found.get("error") in _NOT_READ for found in seen):
@@ -120,6 +121,8 @@ def conclude(facts: Facts) -> Draft:
     warnings: Warnings = []
     for account, found in zip(facts.get("accounts") or (), seen):
         warnings += module_warnings(found, account)
+        details = found.get("warning_details") or ()
+        suspects += [f"{account} > {one['stream']}" for one in details if one["code"] == "backup_suspect"]
         if has_failed(found):
             bad.append(f"{account}: {sentence_of(found)}")
             results.append(result_entry("check", account, "failed", sentence_of(found), found))
@@ -130,7 +133,7 @@ def conclude(facts: Facts) -> Draft:
             results.append(result_entry("check", account, "failed", trouble, found))
             continue
         bad += damaged_newer_sets(found)
-        lost = [one["msg"] for one in found.get("warning_details") or () if one["cause"] in _DAMAGE]
+        lost = [one["msg"] for one in details if one["cause"] in _DAMAGE]
         earlier += [] if found.get("skipped_sets") else [f"{account}: {text}" for text in lost]
         missing = sorted(n for n, one in (newest[0].get("streams") or {}).items() if one.get("status") != "current")
         if not newest[0].get("complete"):
@@ -167,8 +170,14 @@ def conclude(facts: Facts) -> Draft:
         report["next"] = [commands.run("backup", {})] if bad or not earlier else []
         return verdict.close(report, unchecked=unchecked)
     accounts = count(len(facts.get("accounts") or ()), "account")
+    found_text = "Found no damage."
+    if suspects:
+        found_text = (
+            f"Backups of {listing(dict.fromkeys(suspects), 3)} may be missing messages: see the warnings. All other "
+            "messages can be restored."
+        )
     report["sentence"] = (
-        f"Verified {count(total - left, 'backup')} in {accounts} (level {facts['level']}). Found no damage."
+        f"Verified {count(total - left, 'backup')} in {accounts} (level {facts['level']}). {found_text}"
     )
     report["outcome"] = "done"
     return verdict.close(report, unchecked=unchecked)

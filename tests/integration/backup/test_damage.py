@@ -160,7 +160,7 @@ def test_a_quick_backup_of_a_large_stream_is_found_out_later(make_server: MakeSe
 
 @pytest.mark.parametrize("damaged", [True, False])
 def test_publishers_and_deletions_are_no_damage(make_server: MakeServer, tmp_path: Path, damaged: bool) -> None:
-    """While others publish, damage is still proven; where messages may have been deleted, nothing is claimed."""
+    """While others publish and delete, damage is still proven, and no deleted message counts as missing."""
     server = make_server(version="2.15.3")
     fill(server, 800, size=2000)
     if damaged:
@@ -194,12 +194,10 @@ def test_publishers_and_deletions_are_no_damage(make_server: MakeServer, tmp_pat
         await client.close()
         return result
 
-    result = oracle.run(busy(deleting=False))
-    assert (result.get("suspect") or {}).get("sequences") == (["400"] if damaged else None)
-    assert bool(suspicions(result)) is damaged
-    quiet = oracle.run(busy(deleting=True))
-    assert "suspect" not in quiet
-    assert not suspicions(quiet)
+    for deleting in (False, True):
+        result = oracle.run(busy(deleting))
+        assert (result.get("suspect") or {}).get("sequences") == (["400"] if damaged else None)
+        assert bool(suspicions(result)) is damaged
 
 
 def test_messages_that_go_by_themselves_are_no_damage(make_server: MakeServer, tmp_path: Path) -> None:

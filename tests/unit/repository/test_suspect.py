@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import suspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import SnapshotReport
 
 from unit.mentions import Mentions
@@ -44,7 +45,7 @@ def test_what_proves_that_none_went(config: dict[str, Any], after: dict[str, Any
 
 
 def test_kinds() -> None:
-    found = suspect.find_suspicion({}, BEFORE, COUNTED, kept=True, missing=("7", "9"))
+    found = suspect.find_suspicion({}, BEFORE, COUNTED, kept=True, missing=Ranges.of([7, 9]))
     assert found == suspect.Suspicion("missing", 2, 300, ("7", "9"))
     assert found.sentence("ONE") == Mentions("missing", "2 of 300 messages", "sequences 7, 9")
     assert suspect.find_suspicion({}, BEFORE, COUNTED, kept=False) is None
@@ -62,8 +63,9 @@ def test_kinds() -> None:
 
 
 def test_what_is_absent() -> None:
-    assert suspect.missing_sequences([2, 3, 6], 1, 8, {5, 7}, 100) == [1, 4, 8]
-    assert suspect.missing_sequences([1, 5000], 1, 5000, set(), 100) is None
+    state = StreamState({"messages": 3, "first_seq": 2, "last_seq": 6})
+    assert suspect.listed_sequences(state, [(3, 4)]) == Ranges.of([2, 5, 6])
+    assert suspect.listed_sequences(state, None) is None
     assert suspect.as_ranges([1, 4, 5, 6, 8]) == ("1", "4-6", "8")
 
 

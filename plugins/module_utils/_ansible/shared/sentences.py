@@ -235,8 +235,8 @@ def rekey_sentence(values: Json, took: float, *, check: bool) -> str:
     return f"{done} The old keys still decrypt any copies made earlier."
 
 
-def backups_sentence(path: str, backups: t.Sequence[Json], level: str) -> str:
-    """Of backups that were listed or checked."""
+def backups_sentence(path: str, backups: t.Sequence[Json], level: str, suspects: t.Sequence[str] = ()) -> str:
+    """Of backups that were listed or checked. `suspects`: the streams whose backups may be missing messages."""
     if not backups:
         return f"No backups found in {path}."
     bad = [one["stream"] or one["path"] for one in backups if not one["valid"]]
@@ -245,6 +245,9 @@ def backups_sentence(path: str, backups: t.Sequence[Json], level: str) -> str:
     text = f"Found {count(len(backups), 'backup')} in {path}: {amount}, {messages}."
     if bad:
         return f"{text} {count(len(bad), 'backup')} {is_or_are(len(bad))} damaged: {names(bad)}."
+    if suspects:
+        text += f" Backups of {names(list(dict.fromkeys(suspects)))} may be missing messages."
+        return f"{text} The data was not verified." if level == "none" else text
     return (
         f"{text} The data was not verified." if level == "none" else f"{text} No damage found ({level} verification)."
     )

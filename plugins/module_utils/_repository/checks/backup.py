@@ -23,6 +23,7 @@ from ..._snapshot.check.consistency import check_directory_consistency
 from ..._snapshot.check.file import check_file
 from ..._snapshot.data import Data, Moved, ignore
 from ..._snapshot.errors import FormatError
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.report import ERROR, PROBLEMS, WARNING, Problem, SnapshotReport
 from ..errors import InvalidBackupError
 from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST, TAILS, has_increments
@@ -38,10 +39,11 @@ from .files import (
     read_backup_json,
     wrong_file,
 )
-from .suspect import SUSPECT
+from .suspect import DAMAGE, SUSPECT, Suspicion
 
 if t.TYPE_CHECKING:
     from ..._snapshot.batch import Batch
+    from ..._snapshot.increments.reader import Inventory
     from ..._snapshot.rewrite.selection import Selection
 
 #: What each problem of a directory means for a restore. Problems of the archive are in _snapshot/report.py.
@@ -108,6 +110,8 @@ class Backup:
     fence: str = ""
     #: `fitted` also decides which consumers of the snapshot are restored, and with which configurations.
     redefined: bool = False
+    #: Why it may lack messages, by its manifest or by this check. `problems` has it too.
+    suspicion: Suspicion | None = None
 
     @property
     def address(self) -> str:
@@ -178,6 +182,12 @@ class Backup:
     def newest(self) -> int:
         """The time of the last message that can be in the archive, in nanoseconds since 1970."""
         return max(parse_ns(state.last_ts or ZERO) for state in self._ends)
+
+    def suspected(self, found: Suspicion | None) -> Backup:
+        """The backup with a suspicion that arose when its messages were read. An earlier one stays."""
+        if found is None or self.suspicion is not None:
+            return self
+        return dataclasses.replace(self, suspicion=found, problems=tuple(suspect.with_suspicion(self.problems, found)))
 
     def require_valid(self) -> None:
         """Raise InvalidBackupError with every error that was found."""
@@ -263,7 +273,11 @@ def inspect(
     found = dataclasses.replace(found, origin=address)
     if expected and report and crc_matches(report, expected):
         found = dataclasses.replace(found, deferred=DeferredDigest(expected.sha256))
-    return concluded(found, content, local_tails(path, shared, stop))
+
+    def sequences(known: int) -> Ranges:
+        return shared.of_file(data, "sequences", lambda: read_sequences(data, known, stop))
+
+    return concluded(found, content, local_tails(path, shared, stop), sequences)
 
 
 def _deferrable(manifest: Manifest | None, data: str) -> FileDigest | None:
@@ -305,7 +319,7 @@ def survey(
     return found
 
 
-def concluded(found: Backup, content: Json, tails: ReadTail) -> Backup:
+def concluded(found: Backup, content: Json, tails: ReadTail, sequences: ReadSequences) -> Backup:
     """End a check: compare the archive with `content`, which is backup.json, and read the increments."""
     level, manifest, report, problems = found.level, found.manifest, found.report, list(found.problems)
     if report is not None and content:
@@ -313,13 +327,29 @@ def concluded(found: Backup, content: Json, tails: ReadTail) -> Backup:
             problems += check_directory_consistency(report, content)
         elif level == "full":
             problems += consistency_problems(len(manifest.consumers), report, content)
-    problems = suspect.with_suspicion(problems, StreamState(content.get("state") or {}), report, manifest)
-    if manifest is not None and manifest.chain is not None:
-        damaged = any(one.severity == ERROR for one in problems)
-        if level == "full" or (level == "quick" and damaged):
-            # With their digests, the increments are as this collection wrote them. Otherwise say what is lost.
-            base = not any(one.severity == ERROR and one.place not in TAILS for one in problems)
-            problems += chain_problems(found, manifest, tails, base=base)
+    tails = functools.cache(tails)
+    chained = manifest is not None and manifest.chain is not None
+    if manifest is not None and chained and (level == "full" or (level == "quick" and _has_error(problems))):
+        # With their digests, the increments are as this collection wrote them. Otherwise say what is lost.
+        base = not any(one.severity == ERROR and one.place not in TAILS for one in problems)
+        problems += chain_problems(found, manifest, tails, base=base)
+    own, missing = StreamState(content.get("state") or {}), None
+    if manifest is not None and report is not None and level == "full" and not _has_error(problems):
+        try:
+            missing = _missing(manifest, own, report, tails, sequences)
+        except FormatError as exc:
+            if exc.error == "stopped":
+                raise
+            problems.append(Problem(exc.error, exc.place or manifest.files[-1].name, exc.message))
+    suspicion = manifest.suspect if manifest else None
+    if suspicion is None and manifest is not None and chained and missing:
+        suspicion = Suspicion.about("missing", missing, manifest.state.messages)
+    if suspicion is None and report is not None:
+        # In a chain, `exact` describes the last increment.
+        kept = manifest is not None and (manifest.kept_all or (manifest.exact and not chained))
+        suspicion = suspect.find_suspicion({}, own, report, kept=kept, missing=missing)
+    problems = suspect.with_suspicion(problems, suspicion)
+    if manifest is not None and chained:
         content = {"config": manifest.config, "state": manifest.state}
     config = content.get("config") or {}
     stream = str(config.get("name") or (manifest.stream if manifest else ""))
@@ -330,9 +360,14 @@ def concluded(found: Backup, content: Json, tails: ReadTail) -> Backup:
         config=application_config(config),
         state=state,
         problems=tuple(problems),
+        suspicion=suspicion,
         copied=fenced_sources(config, state.last_seq),
         fence=manifest.fence if manifest else fence_of(config, (one.config for one in found.stored_consumers)),
     )
+
+
+def _has_error(problems: t.Iterable[Problem]) -> bool:
+    return any(one.severity == ERROR for one in problems)
 
 
 def warnings_of(backup: Backup) -> list[Note]:
@@ -340,8 +375,8 @@ def warnings_of(backup: Backup) -> list[Note]:
     return [
         Note(
             "backup_suspect",
-            f"stream {backup.stream}: the backup is suspect: {problem.message}. {MEANINGS[SUSPECT]}"
-            if problem.id == SUSPECT
+            f"stream {backup.stream}: the backup is suspect: {backup.suspicion.text}. {MEANINGS[SUSPECT]}"
+            if backup.suspicion and problem.id in DAMAGE
             else f"{backup.address}: {problem.message} ({problem.place}). {MEANINGS.get(problem.id, '')}".strip(),
             cause=problem.id,
             stream=backup.stream,
@@ -362,25 +397,75 @@ class Increments(t.NamedTuple):
     last_seq: int
     time_ns: int = 0
     problem: Problem | None = None
+    #: Only of one intact file.
+    inventory: Inventory | None = None
 
 
 #: `read_increments` for the name of a file, and the last sequence before it.
 ReadTail = t.Callable[[str, int], Increments]
+#: `read_sequences` for the data file, given the bytes of its stream.
+ReadSequences = t.Callable[[int], Ranges]
 
 
 def read_increments(name: str, data: Data, after: int, stop: t.Callable[[], bool] | None) -> Increments:
     """Read a file with increments. Raises UnreadableError."""
-    from ..._snapshot.increments.reader import read_moments  # noqa: PLC0415  many runs read only manifests
+    from ..._snapshot.increments.reader import Inventory, Moment, read_tail  # noqa: PLC0415  it loads slowly
 
-    found = Increments(0, after)
+    found, inventory = Increments(0, after), Inventory()
     try:
-        for one in read_moments(data, after, stop):
-            found = Increments(found.moments + 1, one.last_seq, one.time_ns)
+        for one in read_tail(data, after, stop):
+            inventory.add(one)
+            if isinstance(one, Moment):
+                found = Increments(found.moments + 1, one.last_seq, one.time_ns)
     except FormatError as exc:
         return found._replace(problem=Problem(exc.error, name, exc.message))
     except OSError as exc:
         return found._replace(problem=wrong_file(str(data), exc))
+    return found._replace(inventory=inventory.finish())
+
+
+def read_sequences(data: Data, known: int, stop: t.Callable[[], bool] | None) -> Ranges:
+    """The sequences of the messages in a snapshot, as a restore reads them. Raises FormatError and OSError."""
+    from ..._snapshot.batch import sequences_of  # noqa: PLC0415  many runs read only manifests
+    from ..._snapshot.check.quick import raise_if_stopped  # noqa: PLC0415
+    from ..._snapshot.reader import open_snapshot  # noqa: PLC0415
+
+    # Opening only reads the data from its start, which a Remote can do too.
+    found = sequences_of(open_snapshot(t.cast("str", data), stop, known).batches(stop))
+    raise_if_stopped(stop)
     return found
+
+
+def _missing(
+    manifest: Manifest, own: StreamState, report: SnapshotReport, tails: ReadTail, sequences: ReadSequences
+) -> Ranges | None:
+    """The messages that the server left out of a snapshot with the state `own`; `None` if they cannot be named.
+
+    Raises FormatError for a chain that cannot be restored.
+    """
+    from ..._snapshot.increments.chain import omitted_from  # noqa: PLC0415  many runs read only manifests
+    from ..._snapshot.increments.reader import Deletions  # noqa: PLC0415
+
+    def in_snapshot() -> Ranges:
+        content = report.content or {}
+        span = Ranges.span(content.get("first_seq") or 1, content.get("last_seq") or 0)
+        return span if span.count == content.get("messages") else sequences(own.bytes)
+
+    if manifest.chain is None:
+        short = suspect.missing_count(own, report) and (manifest.exact or manifest.kept_all) and not manifest.suspect
+        listed = suspect.listed_sequences(own, manifest.deleted) if short else None
+        return listed and listed.without(in_snapshot())
+    after = last = manifest.chain["after"]
+    needed, stored, deletions = Ranges(), in_snapshot().between(1, after), Deletions()
+    for name in tails_of(manifest):
+        file = tails(name, last)
+        inventory, last = t.cast("Inventory", file.inventory), file.last_seq
+        needed, stored = needed.joined(inventory.needed), stored.joined(inventory.stored)
+        deletions.add(inventory.last)
+    if newest := deletions.resolved():
+        newest.require_count()
+        needed = needed.joined(newest.held)
+    return omitted_from(needed, stored, min(after, own.last_seq))
 
 
 def local_tails(path: str, reads: Reads, stop: t.Callable[[], bool] | None = None) -> ReadTail:

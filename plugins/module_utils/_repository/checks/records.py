@@ -12,7 +12,7 @@ import json
 import os
 import typing as t
 
-from ..._base.files import SIDE_FILE, read_optional, replace_file, why
+from ..._base.files import SIDE_FILE, UnreadableError, read_optional, replace_file, why
 from ..._base.lookup import is_link, status
 from ..._base.notes import Note
 from ..._base.shapes import stamped, too_new
@@ -26,7 +26,7 @@ from ..local.sets import choose, is_set_name, listed_sets
 from ..manifest import FileDigest, in_chain
 from .backup import Backup, inspect
 from .files import UNREADABLE
-from .suspect import DAMAGE
+from .suspect import DAMAGE, Suspicion
 
 _LEVEL = "full"
 #: The kinds of results, by the names of their files.
@@ -149,13 +149,22 @@ def _sharing(path: str) -> t.Iterator[tuple[str, tuple[int, int]]]:
 
 @dataclasses.dataclass(frozen=True)
 class FullCheck:
-    """An earlier full check. `identity`: of the checked files; `time`: RFC 3339; `problems`: their ids."""
+    """An earlier full check. `identity`: of the checked files; `time`: RFC 3339; `problems`: their ids.
+
+    `suspect`: the missing messages that it found, unless the manifest records them. Releases before 1.4.0 lack it.
+    """
 
     identity: str
     time: str
     valid: bool
     problems: tuple[str, ...] = ()
     engine: str = ""
+    suspect: Suspicion | None = None
+
+    def dump(self) -> Json:
+        """The record as files have it. Earlier releases can read it unless it is suspect."""
+        content = {key: value for key, value in vars(self).items() if key != "suspect"}
+        return {**content, "suspect": self.suspect.dump()} if self.suspect else content
 
 
 def identity(backup: Backup) -> str:
@@ -169,7 +178,9 @@ def identity(backup: Backup) -> str:
 def last_check(backup: Backup) -> FullCheck | None:
     """The last full check of exactly these files; `None` if there was none."""
     if note := read_note(backup, CHECKED):
-        return FullCheck(**{**note, "problems": tuple(note["problems"])})
+        return FullCheck(
+            **{**note, "problems": tuple(note["problems"]), "suspect": Suspicion.load(note.get("suspect"))}
+        )
     manifest = backup.manifest
     if manifest is not None and manifest.verified == _LEVEL:
         return FullCheck(identity(backup), manifest.finished_at, valid=True)
@@ -179,13 +190,14 @@ def last_check(backup: Backup) -> FullCheck | None:
 def check_of(backup: Backup) -> FullCheck:
     """The record of the check that was just done."""
     engine = (backup.report.engine if backup.report else None) or ""
-    return FullCheck(identity(backup), now(), backup.valid, tuple(one.id for one in backup.problems), engine)
+    new = None if backup.manifest and backup.manifest.suspect else backup.suspicion
+    return FullCheck(identity(backup), now(), backup.valid, tuple(one.id for one in backup.problems), engine, new)
 
 
 def save_check(backup: Backup) -> Note | None:
     """Save the full check that was just done. Returns a warning if that fails."""
     checked = check_of(backup)
-    wrong = write_note(backup, CHECKED, vars(checked), damage=not checked.valid)
+    wrong = write_note(backup, CHECKED, checked.dump(), damage=not checked.valid or checked.suspect is not None)
     text = f"{backup.path}: cannot save the verification result: {wrong}. The next run verifies the backup again."
     return Note("check_not_saved", text, cause="check", stream=backup.stream) if wrong else None
 
@@ -206,15 +218,36 @@ def checked_json(checked: FullCheck | None) -> Json | None:
     return {"time": checked.time, "valid": checked.valid, "problems": list(checked.problems), "engine": checked.engine}
 
 
+def suspicion_of(backup: Backup, checked: FullCheck | None) -> Suspicion | None:
+    """What the manifest, this check or the last full one says about missing messages."""
+    return (backup.manifest and backup.manifest.suspect) or backup.suspicion or (checked.suspect if checked else None)
+
+
+def with_known_corruption(backup: Backup) -> Backup:
+    """A V1 backup with the corrupt records that an earlier full check found. A restore does not look for them."""
+    if backup.format != "V1" or backup.derived or backup.suspicion:
+        return backup
+    with contextlib.suppress(UnreadableError):
+        return backup.suspected(suspicion_of(backup, last_check(backup)))
+    return backup
+
+
 def why_suspect(backup: Backup, checked: FullCheck | None = None) -> str:
     """Why the backup may lack messages that its stream should have; empty if nothing points to that."""
-    if backup.manifest is not None and backup.manifest.suspect is not None:
-        return backup.manifest.suspect.text
-    found = [problem.message for problem in backup.problems if problem.id in DAMAGE]
-    past = [one for one in checked.problems if one in DAMAGE] if checked else []
-    if found or not past or checked is None:
-        return found[0] if found else ""
+    if found := suspicion_of(backup, checked):
+        return found.text
+    if checked is None or not any(one in DAMAGE for one in checked.problems):
+        return ""
     return f"a full verification at {checked.time[:16]}Z found missing or damaged messages"
+
+
+def suspect_warning(backup: Backup, checked: FullCheck | None) -> Note | None:
+    """The warning of a run that lists or verifies a suspect backup."""
+    if found := suspicion_of(backup, checked):
+        return found.sentence(backup.stream)
+    why = why_suspect(backup, checked)
+    text = f"stream {backup.stream}: the backup is suspect: {why}. Keep the earlier backups."
+    return Note("backup_suspect", text, cause="suspect", stream=backup.stream) if why else None
 
 
 # ------------------------------------------------------------

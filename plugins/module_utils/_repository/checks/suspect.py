@@ -19,15 +19,20 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.times import ZERO, parse_ns
 from ..._nats.model import Json, StreamState
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.report import WARNING, Problem, SnapshotReport
 
 #: The id of the problem. A full check of a V1 archive reports the same damage as `v1_checksum`.
 SUSPECT = "suspect"
 DAMAGE = (SUSPECT, "v1_checksum")
+#: The kind of suspicion that is no damage on the server.
+OVERWRITTEN = "overwritten"
 #: Servers cannot keep sequences from here on: they use the two highest bits for themselves.
 UNKEEPABLE = 1 << 62
 # How many missing sequences a sentence names.
 _NAMED = 20
+# Ranges of them that are recorded.
+_MOST_RECORDED = 1_000
 # Seconds. Servers delete expired messages a little late, and their clocks can differ from ours.
 _CLOCK = 600.0
 
@@ -39,6 +44,8 @@ class Suspicion:
     `kind`: `missing` (not in the archive), `damaged` (wrong checksum), `lost` (the server reports the loss),
     `sequences` (too high for a server to keep). `count`: number of such messages, 0 if unknown; `of`: number of
     messages in the stream. `sequences`: the known sequences of these messages, as in `("100", "205-230")`.
+
+    The kind `overwritten` counts subjects: the snapshot has neither their old nor their new messages.
     """
 
     kind: str
@@ -46,10 +53,16 @@ class Suspicion:
     of: int = 0
     sequences: tuple[str, ...] = ()
 
+    @classmethod
+    def about(cls, kind: str, sequences: Ranges, of: int) -> Suspicion:
+        """The suspicion about these messages."""
+        named = (f"{a}" if a == b else f"{a}-{b}" for a, b in itertools.islice(sequences, _MOST_RECORDED))
+        return cls(kind, sequences.count, of, tuple(named))
+
     @property
     def retry(self) -> bool:
         """Whether a new backup can be better."""
-        return self.kind in ("missing", "damaged")
+        return self.kind in ("missing", "damaged", OVERWRITTEN)
 
     @property
     def text(self) -> str:
@@ -63,8 +76,13 @@ class Suspicion:
         )
         if self.kind == "missing":
             return (
-                f"the backup is missing {self.count} of {self.of} messages{where}. Nothing was deleted or expired "
-                "during the backup, so the server cannot read that data"
+                f"the backup is missing {self.count} of {self.of} messages{where}. They were not deleted or "
+                "expired, so the server cannot read that data"
+            )
+        if self.kind == OVERWRITTEN:
+            return (
+                f"the backup is missing up to {self.count} of {self.of} subjects (keys or objects), because they were "
+                "overwritten during the snapshot"
             )
         if self.kind == "damaged":
             return f"the checksum is wrong for {self.count} of {self.of} messages on the server's disk{where}"
@@ -82,6 +100,8 @@ class Suspicion:
         """The warning about a stream."""
         what = {
             "sequences": "Publish to a new stream.",
+            OVERWRITTEN: "Keep the earlier backups. Grant the permissions for incremental backups, or back up while "
+            "the stream is idle.",
             "lost": "Keep the earlier backups, and compare the stream with them.",
         }.get(self.kind, "Check the server's disk, and keep the earlier backups.")
         return Note(
@@ -150,15 +170,20 @@ def find_suspicion(
     *,
     kept: bool,
     lost: Json | None = None,
-    missing: tuple[str, ...] = (),
+    missing: Ranges | None = None,
 ) -> Suspicion | None:
-    """Why a snapshot is suspect, or `None`. `kept`: `kept_all`; `lost`: the loss that the server reports."""
+    """Why a snapshot is suspect, or `None`. `kept`: `kept_all`; `lost`: the loss that the server reports.
+
+    `missing`: messages that the stream is known to have had after the snapshot, and that the snapshot lacks.
+    """
     messages = state.messages
     if unkeepable(state):
         return Suspicion("sequences", 0, messages, (str(_highest(state)),)) if messages else None
-    fewer = missing_count(state, report)
-    if fewer and kept:
-        return Suspicion("missing", fewer, messages, missing)
+    fewer = missing_count(state, report) if kept else 0
+    if missing and missing.count >= fewer:
+        return Suspicion.about("missing", missing, messages)
+    if fewer:
+        return Suspicion("missing", fewer, messages)
     if report.damaged:
         return Suspicion("damaged", len(report.damaged), messages, as_ranges(report.damaged))
     if lost and int(config.get("num_replicas") or 1) == 1:
@@ -168,16 +193,18 @@ def find_suspicion(
     return None
 
 
-def with_suspicion(
-    problems: list[Problem], state: StreamState, report: SnapshotReport | None, manifest: t.Any
-) -> list[Problem]:
-    """The problems of a check, with the suspicion that the manifest has or that the counts prove."""
-    found: Suspicion | None = manifest.suspect if manifest else None
-    if found is None and report is not None:
-        found = find_suspicion({}, state, report, kept=manifest is not None and manifest.kept_all)
-    if found is None or (found.kind == "damaged" and report is not None and report.damaged):
-        return problems
-    return [*(one for one in problems if one.id != "v2_count_low" or found.kind != "missing"), found.problem()]
+def with_suspicion(problems: t.Sequence[Problem], found: Suspicion | None) -> list[Problem]:
+    """The problems of a check, in which a suspicion stands once."""
+    if found is None or (found.kind == "damaged" and any(one.id in DAMAGE for one in problems)):
+        return list(problems)
+    explained = (SUSPECT, "v2_count_low") if found.kind in ("missing", OVERWRITTEN) else (SUSPECT,)
+    return [*(one for one in problems if one.id not in explained), found.problem()]
+
+
+def listed_sequences(state: StreamState, deleted: t.Iterable[t.Sequence[int]] | None) -> Ranges | None:
+    """The sequences of a stream with these ranges of `deleted` ones; `None` unless they add up to its count."""
+    held = Ranges.span(max(state.first_seq, 1), state.last_seq).without(Ranges((a, b) for a, b in deleted or ()))
+    return held if held.count == state.messages else None
 
 
 def as_ranges(sequences: t.Iterable[int]) -> tuple[str, ...]:
@@ -189,21 +216,3 @@ def as_ranges(sequences: t.Iterable[int]) -> tuple[str, ...]:
         else:
             runs.append([sequence, sequence])
     return tuple(f"{a}" if a == b else f"{a}-{b}" for a, b in runs)
-
-
-def missing_sequences(
-    sequences: t.Iterable[int], first: int, last: int, deleted: t.Collection[int], most: int
-) -> list[int] | None:
-    """Sequences from `first` to `last` that are neither in `sequences`, which are in rising order, nor `deleted`.
-
-    `None` if more than `most` sequences would have to be looked at.
-    """
-    found: list[int] = []
-    looked, due = 0, first
-    for sequence in itertools.chain(sequences, (last + 1,)):
-        looked += max(0, sequence - due)
-        if looked > most:
-            return None
-        found += [one for one in range(due, sequence) if one not in deleted]
-        due = max(due, sequence + 1)
-    return found

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import os
 import typing as t
@@ -18,6 +19,8 @@ from ..._snapshot.errors import FormatError
 from ..._snapshot.report import ERROR, WARNING
 from ..checks.backup import Backup
 from ..checks.files import read_backup_json
+from ..checks.records import last_check, why_suspect
+from ..checks.suspect import Suspicion
 from ..manifest import ConsumerRecord, Manifest, SourceRecord, tails_of, up_to
 from .directory import BASE_JSON, TAILS
 
@@ -41,7 +44,28 @@ def open_messages(backup: Backup, data: str, until_ns: int | None = None, stop: 
 
     if chained(backup):
         return open_backup(backup, data, until_ns, stop)
-    return open_snapshot(data, stop, backup.known_bytes)
+    snapshot = open_snapshot(data, stop, backup.known_bytes)
+    return dataclasses.replace(snapshot, checks=snapshot.format == "V1" and not _checksums_proven(backup))
+
+
+def _checksums_proven(backup: Backup) -> bool:
+    """Whether a full check has found no record with a wrong checksum, so that nobody has to compute them again."""
+    if backup.level == "full" and backup.report is not None:
+        return not backup.report.damaged
+    with contextlib.suppress(UnreadableError):
+        return (checked := last_check(backup)) is not None and checked.valid and not why_suspect(backup, checked)
+    return False
+
+
+def omissions(backup: Backup, snapshot: Snapshot) -> Suspicion | None:
+    """The messages that a backup has turned out to lack. Call it after `snapshot` was read to its end."""
+    omitted, manifest, total = snapshot.omitted, backup.manifest, snapshot.state.messages or backup.state.messages
+    # A V2 snapshot also lacks the messages that were deleted while it ran.
+    proven = snapshot.format == "V1" or (manifest is not None and (manifest.exact or manifest.kept_all))
+    if not (omitted.count and proven):
+        return None
+    kind = "damaged" if snapshot.format == "V1" else "missing"
+    return dataclasses.replace(Suspicion.about(kind, omitted.sequences, total), count=omitted.count)
 
 
 def open_backup(backup: Backup, data: str, until_ns: int | None = None, stop: Stop | None = None) -> ChainSnapshot:
@@ -57,6 +81,7 @@ def open_backup(backup: Backup, data: str, until_ns: int | None = None, stop: St
     snapshot = open_chain(
         data, chain["after"], tails, until_ns, stop, backup.known_bytes, (chain["moments"], chain["last_at"])
     )
+    snapshot = dataclasses.replace(snapshot, checks=snapshot.format == "V1" and not _checksums_proven(backup))
     if snapshot.before is None:
         snapshot = _before_increments(backup, snapshot, chain)
     return snapshot if until_ns is None else snapshot.at(until_ns, stop)

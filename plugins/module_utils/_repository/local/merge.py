@@ -19,9 +19,19 @@ from ..._snapshot.data import Moved, ignore
 from ..._snapshot.errors import FormatError
 from ..._snapshot.rewrite.selection import Selection
 from ..checks.backup import Backup, inspect
+from ..checks.suspect import Suspicion
 from ..errors import BackupError, InvalidBackupError
 from ..manifest import Manifest, digest_of, readable
-from .chain import chained, lies_between, manifest_of, open_backup, selection_in, without_later_damage
+from .chain import (
+    chained,
+    lies_between,
+    manifest_of,
+    omissions,
+    open_backup,
+    open_messages,
+    selection_in,
+    without_later_damage,
+)
 from .directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
 
 if t.TYPE_CHECKING:
@@ -49,13 +59,14 @@ class Wanted:
 class Merged:
     """The result. `manifest`: `None` for a backup without one.
 
-    `moment`: as `chain.lies_between`; `None` for a backup without increments.
+    `moment`: as `chain.lies_between`; `None` for a backup without increments. `suspicion`: the messages that it lacks.
     """
 
     manifest: Manifest | None
     state: StreamState
     form: str
     moment: Json | None
+    suspicion: Suspicion | None
 
 
 def mark_of(backup: Backup, wanted: Wanted) -> str:
@@ -105,8 +116,9 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
     known = moment is not None and moment["exact"]
     state = (snapshot.state if known else done.state).replace(consumer_count=len(done.consumers))
     form = "V1" if v1 else "V2"
+    suspicion = backup.suspected(omissions(backup, snapshot)).suspicion
     if not target:
-        return Merged(manifest, state, form, moment)
+        return Merged(manifest, state, form, moment, suspicion)
     # Streams in memory count their bytes in another way. So this file has the archive's own state.
     write_new(os.path.join(target, BACKUP_JSON), readable({"config": config, "state": {**state, **done.state}}))
     if manifest is not None:
@@ -128,9 +140,10 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
             started_at=manifest.started_at if newest or moment is None else moment["from"],
             finished_at=manifest.finished_at if newest or moment is None else moment["from"],
             merged=mark_of(backup, wanted),
+            suspect=suspicion,
         )
         write_new(os.path.join(target, MANIFEST), manifest.dump())
-    return Merged(manifest, state, form, moment)
+    return Merged(manifest, state, form, moment, suspicion)
 
 
 def _watched(file: t.BinaryIO, stop: Stop | None, moved: Moved) -> Stop:
@@ -149,12 +162,10 @@ def _watched(file: t.BinaryIO, stop: Stop | None, moved: Moved) -> Stop:
 
 def _open(backup: Backup, until_ns: int | None, stop: Stop | None) -> tuple[Snapshot, Json | None]:
     """The archive, and the moment that it is of. Raises FormatError, InvalidBackupError and OSError."""
-    from ..._snapshot.reader import open_snapshot  # noqa: PLC0415  as above
-
     if backup.manifest is not None and chained(backup):
         chain = open_backup(backup, backup.data, until_ns, stop)
         return chain, lies_between(chain, backup.manifest)
-    snapshot = open_snapshot(backup.data, stop, backup.known_bytes)
+    snapshot = open_messages(backup, backup.data, stop=stop)
     if not snapshot.knows_deleted:
         raise FormatError("state_unreadable", "the snapshot has no index", backup.data)
     return snapshot, None

@@ -28,7 +28,7 @@ from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.report import ERROR, Problem, SnapshotReport
 from ..._store.place import LOST, MissingObjectError, StoreError, ignoring
-from ..checks.backup import Backup, Increments, concluded, last_good_text, read_increments
+from ..checks.backup import Backup, Increments, concluded, last_good_text, read_increments, read_sequences
 from ..checks.batch import check_backups
 from ..checks.files import Reads, parse_backup_json
 from ..checks.overview import Overview, as_member, describe_account
@@ -203,7 +203,7 @@ class StoreReader(RepositoryReader):
             with self._recording:
                 known = self.repository.results.is_damaged(source, (file,))
             if key or known:
-                note = vars(FullCheck("", now(), not key, (_DIFFERS,) if key else ()))
+                note = FullCheck("", now(), not key, (_DIFFERS,) if key else ()).dump()
                 self._record(source, (file,), CHECKED, note, file if key else None, about.first)
         if lost:
             text = (
@@ -257,7 +257,7 @@ class StoreReader(RepositoryReader):
             if self._query.data and exc.error in LOST:
                 # The index of a point is no object of its own.
                 file = FileDigest("", 0, sha256(name)) if source.about.point else source.about.index
-                self._record(source, (file,), CHECKED, vars(FullCheck("", now(), False, (_DIFFERS,))), file)
+                self._record(source, (file,), CHECKED, FullCheck("", now(), False, (_DIFFERS,)).dump(), file)
             raise
         return [
             directory_of(opened.path, one) for one in sorted(source.index().streams if streams is None else streams)
@@ -383,7 +383,7 @@ class StoreReader(RepositoryReader):
             backup = _with_last_good(backup, good) if good.time_ns else backup
         # A backup to a store reads no old data, so it also depends on quick checks to learn of damage.
         if level == "full" or (level == "quick" and not backup.valid):
-            self._record_backup(backup, CHECKED, vars(check_of(backup)), damage=not backup.valid, since=since)
+            self._record_backup(backup, CHECKED, check_of(backup).dump(), damage=not backup.valid, since=since)
         return backup
 
     @contextlib.contextmanager
@@ -502,7 +502,10 @@ def _inspect(objects: _Objects, path: str, level: str, stop: Stop | None, moved:
     def tails(name: str, after: int) -> Increments:
         return objects.once(name, after, lambda: read_increments(name, objects.remote(name), after, stop))
 
-    return concluded(found, content, tails)
+    def sequences(known: int) -> Ranges:
+        return objects.once(data, "sequences", lambda: read_sequences(objects.remote(data), known, stop))
+
+    return concluded(found, content, tails, sequences)
 
 
 class _Objects:

@@ -12,7 +12,7 @@ from ..._base.notes import Note
 from ..._base.text import moment
 from ..._repository.checks.backup import Backup, warnings_of
 from ..._repository.errors import BackupError
-from ..._repository.local.chain import chained, lies_between, open_messages, selection_in
+from ..._repository.local.chain import chained, lies_between, omissions, open_messages, selection_in
 from ..._repository.local.messages import require_readable
 from ..._snapshot.batch import Batch
 from ..._snapshot.rewrite.selection import Selection
@@ -41,7 +41,7 @@ class Source:
         self.backup, self._stop = backup, stop
         self._snapshot = require_readable(backup, open_messages(backup, data, selection.until_ns, stop))
         self.selection, self.unmatched = selection_in(self._snapshot, selection), selection.filters
-        self.warnings, self.complete = warnings_of(backup), ""
+        self._notes, self.complete = list[Note](), ""
         if backup.manifest and chained(backup):
             chain = t.cast("ChainSnapshot", self._snapshot)
             lies = lies_between(chain, backup.manifest)
@@ -52,7 +52,12 @@ class Source:
                     f"{moment(lies['from'])} and {moment(lies['to'])}. Messages deleted or acknowledged in that "
                     "interval may or may not be included."
                 )
-                self.warnings.append(Note("moment_between", text, cause="increments", stream=backup.stream))
+                self._notes.append(Note("moment_between", text, cause="increments", stream=backup.stream))
+
+    @property
+    def warnings(self) -> list[Note]:
+        """Read it after the messages, because only a pass over them shows those that the backup lacks."""
+        return [*warnings_of(self.backup.suspected(omissions(self.backup, self._snapshot))), *self._notes]
 
     def batches(self, selection: Selection | None = None) -> t.Iterator[Batch]:
         """One pass over the backup, with its own selection or another one."""

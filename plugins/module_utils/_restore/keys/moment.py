@@ -12,16 +12,17 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base.notes import Note
 from ..._base.times import ZERO, format_ns, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo
 from ..._nats.search import around
 from ..._repository.checks.backup import Backup
-from ..._repository.local.chain import chained, lies_between, open_backup
+from ..._repository.local.chain import chained, lies_between, omissions, open_backup, open_messages
 from ..._repository.local.messages import reading_data, require_readable
 from ..._snapshot.batch import Batch
 from ..._snapshot.ranges import HIGHEST
-from ..._snapshot.reader import open_snapshot
+from ..._snapshot.reader import Snapshot, open_snapshot
 from ..._snapshot.removal import Rules
 from ..._snapshot.v2.reader import Message
 from .live import read_matching, read_messages
@@ -67,6 +68,8 @@ class Moment:
     def __init__(self, revisions: Revisions, time_ns: int | None) -> None:
         self._revisions, self.time_ns = revisions, time_ns
         self.exact = self.covered = True
+        #: About backups that lack messages. Their keys look absent.
+        self.notes: list[Note] = []
         self._since = ""
         self._last_seq = self._last_ns = 0
 
@@ -81,16 +84,20 @@ class Moment:
     def read_backup(self, backup: Backup, stop: Stop) -> None:
         """Read the backup from before the moment, or the one that reaches it. Raises BackupError."""
         with reading_data(backup) as data:
-            if backup.manifest and chained(backup):
-                self._read_chain(backup, data, stop)
-                return
-            snapshot = require_readable(backup, open_snapshot(data, stop, backup.known_bytes))
-            self._since = backup.manifest.started_at if backup.manifest else format_ns(backup.newest)
-            self._last_seq, self._last_ns = backup.up_to, backup.newest
-            self._take_all(snapshot.batches(stop), Rules.of(backup.config))
-            self.exact = self.covered = self.time_ns is None
+            read = self._read_chain if chained(backup) else self._read_full
+            snapshot = read(backup, data, stop)
+        if suspicion := backup.suspected(omissions(backup, snapshot)).suspicion:
+            self.notes.append(suspicion.sentence(backup.stream))
 
-    def _read_chain(self, backup: Backup, data: str, stop: Stop) -> None:
+    def _read_full(self, backup: Backup, data: str, stop: Stop) -> Snapshot:
+        snapshot = require_readable(backup, open_messages(backup, data, stop=stop))
+        self._since = backup.manifest.started_at if backup.manifest else format_ns(backup.newest)
+        self._last_seq, self._last_ns = backup.up_to, backup.newest
+        self._take_all(snapshot.batches(stop), Rules.of(backup.config))
+        self.exact = self.covered = self.time_ns is None
+        return snapshot
+
+    def _read_chain(self, backup: Backup, data: str, stop: Stop) -> Snapshot:
         snapshot = open_backup(backup, data, self.time_ns, stop)
         batches, rules = require_readable(backup, snapshot).batches(stop), Rules.of(snapshot.config or backup.config)
         self._since = lies_between(snapshot, t.cast("t.Any", backup.manifest))["from"]
@@ -99,13 +106,14 @@ class Moment:
         if snapshot.exact or self.time_ns is None:
             self._take_all(batches, rules)
             self.exact = self.covered = self.time_ns is None or snapshot.ends_ns >= self.time_ns
-            return
+            return snapshot
         gap = _Gap(snapshot.before.last_seq if snapshot.before else snapshot.after, self._last_ns, self.time_ns)
         for batch in batches:
             gap.see_all(batch)
             for message in self._chosen(batch.during(None, self.time_ns)):
                 self._revisions.then(message, rules)
         self.exact = gap.whole(self._last_seq)
+        return snapshot
 
     def _chosen(self, batch: Batch) -> t.Iterator[Message]:
         return self._revisions.selection.of(batch).messages()

@@ -183,6 +183,7 @@ class KeyRestore:
 
     def _notes(self, plan: _Plan) -> t.Iterator[Note]:
         about, stream = f"bucket {self._options.bucket}:", self._info.name
+        yield from dict.fromkeys(self.moment.notes)
         if self._revisions.unmatched:
             yield Note("key_unmatched", f"{about} {self._unmatched()}", stream=stream)
         if not self.moment.exact:
@@ -239,7 +240,9 @@ class KeyRestore:
             if not check:
                 await to_its_end(lambda _stop: directory.prepare())
                 path = directory.new()
-                await backup_stream(self._session, info.name, path, BackupOptions(reads_memory=True), check=False)
+                options = BackupOptions(reads_memory=True)
+                saved = await backup_stream(self._session, info.name, path, options, check=False)
+                self.notes += [one for one in saved.warnings if one.kind == "backup_suspect"]
                 await to_its_end(lambda _stop: directory.save(path))
         except (NatsError, FormatError, OSError) as exc:
             raise BackupError(

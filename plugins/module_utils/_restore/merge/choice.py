@@ -103,7 +103,12 @@ def has_limits(config: Json) -> bool:
 async def choose_messages(js: JetStream, question: Question) -> Choice:
     """Choose. Changes nothing. Raises FormatError, NatsError and OSError."""
     chooser = _Chooser(js, question)
-    return chooser.by_counts() or await chooser.by_messages()
+    choice = chooser.by_counts()
+    # The state of a backup also counts the corrupt messages that the server has left out of it.
+    if choice and choice.returning.sequences:
+        lacks = await in_thread(question.stored.lacks_messages)
+        choice = None if lacks else choice
+    return choice or await chooser.by_messages()
 
 
 class _Chooser:

@@ -19,6 +19,7 @@ from ..._nats.model import Json, StreamInfo
 from ..._nats.unfinished import accepts_publishers, unfenced
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect
+from ..._repository.checks.suspect import OVERWRITTEN
 from ..._repository.errors import BackupError, ConflictError
 from ..._repository.local import merge_log, safety
 from ..._repository.local.directory import MERGES
@@ -27,6 +28,7 @@ from ..job import RestoreJob
 from ..safety_backup import ReplacedStream
 from .log import with_result
 from .resume import MERGING, set_of
+from .stored import UNREADABLE_LIVE
 
 # Bytes. A smaller stream gets a whole snapshot again, because only that says which messages are pending.
 _SMALL = 8 << 20
@@ -55,10 +57,10 @@ class MergedStream(ReplacedStream):
         result = await backup_stream(self.session, self.stream, path, options, check=False)
         found = await in_thread(lambda stop: inspect(path, "none", stop, address=self.directory.address(path)))
         found.require_valid()
-        if found.manifest is None or found.manifest.suspect is not None:
-            raise BackupError(" ".join(result.warnings), error="verification_failed")
+        if found.manifest is None or (found.suspicion and found.suspicion.kind != OVERWRITTEN):
+            raise BackupError(" ".join(result.warnings) + UNREADABLE_LIVE, error="verification_failed")
         await to_its_end(lambda _stop: self.directory.save(path))
-        self.notes += [one for one in result.warnings if one.kind != "consumer_not_archived" and one not in self.notes]
+        self.notes += [one for one in self._lasting(result.warnings) if one.kind != "consumer_not_archived"]
         self.reservation.notes = {MERGING: f"{socket.gethostname()}:{self.directory.address(path)}"}
         return found
 

@@ -19,7 +19,7 @@ from ..._nats.model import BUCKETS, StreamInfo
 from ..._nats.unfinished import unfenced
 from ..._repository.checks.backup import warnings_of
 from ..._repository.errors import RestoreError
-from ..._repository.local.chain import chained, lies_between
+from ..._repository.local.chain import chained, lies_between, omissions
 from ..._repository.local.open_data import lasting_path, open_data, require_digest
 from ..._repository.results import RestoreResult
 from ..errors import require_selected
@@ -118,7 +118,8 @@ async def _as_format(js: JetStream, job: RestoreJob, plan: Plan, merge: MergePla
 
 def _described(job: RestoreJob, plan: MergePlan, info: StreamInfo) -> RestoreResult:
     """What does not change while the merge runs. Raises RestoreError if the options select no message."""
-    backup, choice, selection = job.backup, plan.choice, job.options.selection
+    backup = job.backup.suspected(omissions(job.backup, plan.question.stored.snapshot))
+    choice, selection = plan.choice, job.options.selection
     lies = None
     if backup.manifest and chained(backup):
         lies = lies_between(t.cast("ChainSnapshot", plan.question.stored.snapshot), backup.manifest)

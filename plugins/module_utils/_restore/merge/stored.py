@@ -16,13 +16,13 @@ from ..._nats.model import Json, StreamState
 from ..._nats.unfinished import application_consumer
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import InvalidBackupError, RestoreError
-from ..._repository.local.chain import chained, open_backup, selection_in
+from ..._repository.local.chain import chained, open_backup, open_messages, selection_in
 from ..._repository.local.consumer_states import completed
 from ..._repository.local.messages import require_readable
 from ..._snapshot.batch import Batch, messages_of, sequences_of, up_to
 from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges
-from ..._snapshot.reader import Consumer, Snapshot, open_snapshot
+from ..._snapshot.reader import Consumer, Snapshot
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
 from ..._snapshot.v2.scanner import as_entries
@@ -31,6 +31,11 @@ from ..verify.missing import stated_sequences
 from .log import id_of
 
 Stop = t.Callable[[], bool]
+#: A merge would destroy the intact replicas of such a message, and a server cannot even delete it.
+UNREADABLE_LIVE = (
+    " If the server cannot read a message of the stream, make an intact replica the leader. Without one, take a new "
+    "backup, restore the earlier one with on_conflict: replace, and merge the new one."
+)
 
 
 class Stored:
@@ -57,7 +62,7 @@ class Stored:
             self.stated = chain.before.held if chain.exact and chain.before else None
             self._between = None if chain.exact else (chain.end_for_consumers, chain.least)
         else:
-            self.snapshot = open_snapshot(data, stop, backup.known_bytes)
+            self.snapshot = open_messages(backup, data, stop=stop)
             # Without a manifest, nobody has compared the state with the messages.
             if backup.manifest is not None and backup.exact and backup.manifest.suspect is None:
                 self.stated = stated_sequences(backup)
@@ -117,6 +122,10 @@ class Stored:
         """Those of these sequences that the options select."""
         return among if self.selection.everything else sequences_of(map(self.selection.of, self.batches(stop, among)))
 
+    def lacks_messages(self, stop: Stop) -> bool:
+        """Whether it has fewer messages than `stated`. This reads all of them."""
+        return self.stated is not None and sum(map(len, self.batches(stop))) < self.stated.count
+
     def as_given(self, filters: frozenset[str]) -> frozenset[str]:
         """These filters of `selection` as the user wrote them."""
         return self._renaming.as_given(filters, self._given) if self._renaming else filters
@@ -142,6 +151,7 @@ def reading(backup: Backup) -> t.Iterator[None]:
         raise InvalidBackupError(
             f"Cannot merge stream {backup.stream}: backup {backup.address} or the safety backup is damaged: "
             f"{exc.error} ({exc.place}): {exc.message}. The stream is unchanged. Verify the backup with verify: full."
+            f"{UNREADABLE_LIVE if exc.error == 'chain_incomplete' and exc.place else ''}"
         ) from exc
     except UnreadableError:
         raise

@@ -23,9 +23,9 @@ from ..._nats.errors import TooLargeError
 from ..._nats.model import StreamInfo, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.suspect import Suspicion
-from ..._repository.local.chain import open_messages, selection_in
+from ..._repository.local.chain import chained, open_messages, selection_in
 from ..._repository.local.consumer_states import completed
-from ..._snapshot.batch import Batch, messages_of, up_to
+from ..._snapshot.batch import Batch, messages_of, sequences_of, up_to
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer
 from ..._snapshot.removal import chunks_of, time_to_live
@@ -174,7 +174,12 @@ class _Walk:
         end = self._end(stated)
         batches = up_to(content.batches(), end)
         whole = end == Figures.of(backup.state).last
+        # Without a list, only the counts can show that the server left a message out of the snapshot.
+        listed, omitted, position = (stated or Ranges()).between(1, end), list[tuple[int, int]](), 0
         while batch := await in_thread(lambda _stop: next(batches, None)):
+            if (due := listed.between(position + 1, batch.last)).count > len(batch):
+                omitted += due.without(sequences_of((batch,)))
+            position = batch.last
             absent = self._absent(batch).messages(payloads=False)
             while some := list(itertools.islice(absent, _BATCH)):
                 await self._judge(some, later, jobs)
@@ -187,6 +192,7 @@ class _Walk:
         await self._compare_times()
         if whole:
             self._compare_counts(content.archive.knows_deleted)
+        self._note_count(Ranges.covering((*omitted, *listed.after(position))), content.archive.knows_deleted, whole)
         return self._concluded(jobs)
 
     def _end(self, stated: Ranges | None) -> int:
@@ -283,10 +289,18 @@ class _Walk:
                     "deleted_messages_back", text, cause="deleted_during_backup", stream=self._info.name, messages=extra
                 )
             )
-        if (self._read < said and backup.exact) or (self._read > said and knows_deleted):
-            found.notes.append(note_on_count(backup, self._read, self._info.name))
         if not knows_deleted and found.missing.count <= self._read - said:
             found.missing = Sequences()
+
+    def _note_count(self, omitted: Ranges, knows_deleted: bool, whole: bool) -> None:
+        """Warn if the snapshot has other messages than its state says. `whole`: it was read to its end."""
+        backup, said = self._backup, Figures.of(self._backup.state).messages
+        count = self._read if whole else said - omitted.count
+        kept = backup.manifest is not None and backup.manifest.kept_all
+        # The plan of the restore has warned of a suspicion that was known.
+        short = count < said and not backup.suspicion and (backup.exact or kept)
+        if short or (count > said and knows_deleted):
+            self._found.notes.append(note_on_count(backup, count, self._info.name, omitted))
 
     def _concluded(self, jobs: Jobs | None) -> Compared:
         found, name = self._found, self._info.name
@@ -352,7 +366,9 @@ class Content:
     def __init__(self, backup: Backup, stop: t.Callable[[], bool]) -> None:
         source, selection, edit = backup.unwritten or (backup, Selection(), None)
         snapshot = open_messages(source, source.data, selection.until_ns, stop)
-        self.archive = dataclasses.replace(snapshot, edit=edit)
+        # A snapshot that is sent as it is keeps its corrupt records, and the server counts them.
+        checks = snapshot.checks and (backup.unwritten is not None or chained(source))
+        self.archive = dataclasses.replace(snapshot, edit=edit, checks=checks)
         self._source = source
         self._selection = selection_in(self.archive, selection)
         self._figures = Figures.of(backup.state)
@@ -375,8 +391,11 @@ def stated_sequences(backup: Backup) -> Ranges | None:
     return held_sequences(backup.state)
 
 
-def note_on_count(backup: Backup, count: int, stream: str) -> Note:
-    """The warning about a backup whose snapshot has `count` messages, and whose state says another number."""
+def note_on_count(backup: Backup, count: int, stream: str, omitted: Ranges) -> Note:
+    """The warning about a backup whose snapshot has `count` messages, and whose state says another number.
+
+    `omitted`: the sequences that it lacks, if they are known.
+    """
     said = Figures.of(backup.state).messages
     if count > said:
         text = (
@@ -390,8 +409,9 @@ def note_on_count(backup: Backup, count: int, stream: str) -> Note:
             stream=stream,
             messages=count - said,
         )
-    if backup.manifest is not None and backup.manifest.kept_all:
-        return Suspicion("missing", said - count, said).sentence(stream)
+    # The state of a consolidated chain is that of one point in time, so no message can have expired meanwhile.
+    if backup.manifest is not None and (backup.manifest.kept_all or backup.manifest.merged or backup.derived):
+        return dataclasses.replace(Suspicion.about("missing", omitted, said), count=said - count).sentence(stream)
     return Note(
         "backup_suspect",
         f"stream {stream}: the backup contains fewer messages ({count:,}) than the server reported ({said:,}). "

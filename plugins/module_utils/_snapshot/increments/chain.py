@@ -15,10 +15,10 @@ from typing import Any, Callable
 
 from ..._base.times import ZERO, parse_ns
 from ..._nats.model import StreamState
-from ..batch import Batch, messages_of, up_to
+from ..batch import Batch, messages_of, sequences_of, up_to
 from ..codec.s2 import Path, Stop
 from ..errors import FormatError
-from ..ranges import HIGHEST
+from ..ranges import HIGHEST, Ranges
 from ..reader import Consumer, Snapshot, open_snapshot
 from ..removal import ALL, LIMITS, SUBJECT, Rules, chunks_of, ended_schedule
 from ..v2.reader import Message, subject_text
@@ -82,23 +82,41 @@ class ChainSnapshot(Snapshot):
         """Return every message that the stream had, by rising sequence. See Snapshot.batches.
 
         Between two moments, those that may have been there are returned, and those that came after the wanted time.
-        Raises FormatError chain_incomplete if the moment's messages are not all there.
+        See `omitted_from` for messages that are not there.
         """
         candidates = self._candidates(stop)
         return self.between.kept(candidates) if self.between else candidates
 
     def _candidates(self, stop: Stop) -> Iterator[Batch]:
-        before, found = self.before, 0
+        before, needed, found = self.before, self._needed, 0
         # The server may have added messages during the backup. They are also in the first increment.
-        for batch in itertools.chain(up_to(super()._stored(stop), self.after), self.new_batches(stop)):
+        for batch in itertools.chain(up_to(self._in_file(stop), self.after), self.new_batches(stop)):
             if before is not None:
                 batch = batch.between(min(before.first_seq, before.last_seq + 1), HIGHEST).without(before.gone)
             if batch:
-                found += len(batch)
+                found += len(batch.between(0, before.last_seq) if before else batch.among(needed))
                 yield batch
-        wanted = self.state.messages
-        if self.exact and found != wanted and not (stop is not None and stop()):
-            raise FormatError("chain_incomplete", f"the message count is {found}, but the stream had {wanted}")
+        self.account_for(found, stop)
+
+    @property
+    def _needed(self) -> Ranges:
+        """The sequences that the stream certainly had."""
+        if self.before is not None:
+            return self.before.held
+        return self.last.held.between(1, self.after) if self.last else Ranges()
+
+    def account_for(self, found: int, stop: Stop) -> None:
+        """End a pass that has found so many of the needed messages, and fill in `omitted`. Raises FormatError."""
+        needed, omitted = self._needed, Ranges()
+        if self.before is not None:
+            self.before.require_count()
+        if found != needed.count:
+            both = itertools.chain(up_to(self._in_file(stop), self.after), self.new_batches(stop, counted=True))
+            stored = sequences_of(both)
+            if stop is not None and stop():
+                return
+            omitted = omitted_from(needed, stored, min(self.after, self.base_last))
+        self.omitted.set(omitted)
 
     def new_batches(self, stop: Stop, *, counted: bool = False) -> Iterator[Batch]:
         """Return the messages of the increments, also those that were deleted later.
@@ -117,6 +135,20 @@ class ChainSnapshot(Snapshot):
                 after, left = one.last_seq if isinstance(one, Moment) else after, left - 1
                 if not left:
                     return
+
+
+def omitted_from(needed: Ranges, stored: Ranges, base_last: int) -> Ranges:
+    """Return the needed messages that the server left out of the full backup, which ends at `base_last`.
+
+    Restores and the full verification both judge a chain by this function. The server lists a corrupt message as
+    present in every later recovery point, but the other messages are intact. An incremental backup is only written if
+    it has all its messages, so one that lacks any raises FormatError chain_incomplete.
+    """
+    lacking = needed.without(stored)
+    if later := lacking.after(base_last):
+        message = f"the incremental backups lack {later.count} of the stream's messages, from sequence {later.first} on"
+        raise FormatError("chain_incomplete", message)
+    return lacking
 
 
 def open_chain(

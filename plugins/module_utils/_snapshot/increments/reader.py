@@ -188,6 +188,13 @@ class Moment:
         first = max(self.first_seq, 1)
         return Ranges(((first, self.last_seq),) if first <= self.last_seq else ()).without(self.gone)
 
+    def require_count(self) -> None:
+        """Raise FormatError if the state counts other messages than `held`."""
+        if (held := self.held.count) != self.state.messages:
+            raise FormatError(
+                "chain_incomplete", f"the message count is {held}, but the stream had {self.state.messages}"
+            )
+
     def dump(self) -> bytes:
         """Return the moment as an entry."""
         content = {
@@ -251,6 +258,46 @@ class Deletions:
             return self._last
         self._merge(self._last)
         return replace(self._last, gone=self._gone, delta=False)
+
+
+class Inventory:
+    """The sequences in one file of increments. Call `add` with everything that `read_tail` returns, then `finish`.
+
+    Backup sets share these files. So a verification reads each one once, and judges every chain by the inventories.
+
+    - stored: the sequences of its messages. needed: those that its moments need, as far as the file alone shows that.
+    - last: its last moment. As a delta, it has the deletions of the whole file.
+    """
+
+    def __init__(self) -> None:
+        self.stored = self.needed = Ranges()
+        self.last: Moment | None = None
+        self._stored, self._needed, self._gone = (list[tuple[int, int]]() for _each in range(3))
+        self._listed: Moment | None = None
+
+    def add(self, one: Batch | Moment) -> None:
+        """Take the next messages, or the moment that ends them."""
+        if isinstance(one, Batch):
+            dense = one.last - one.first + 1 == len(one)
+            self._stored += ((one.first, one.last),) if dense else Ranges.of(one.sequences)
+            return
+        self._needed += Ranges.span(max(one.after + 1, one.first_seq), one.last_seq).without(one.gone)
+        if one.delta:
+            self._gone += one.gone
+        else:
+            # Of the earlier messages, later moments need only fewer.
+            self.needed = self.needed if self._listed else one.held
+            self._listed, self._gone = one, []
+        self.last = one
+
+    def finish(self) -> Inventory:
+        """Set the attributes."""
+        self.stored, self.needed = Ranges.covering(self._stored), self.needed.joined(Ranges.covering(self._needed))
+        if self.last is not None:
+            gone = Ranges.covering(sorted(self._gone)).joined(self._listed.gone if self._listed else Ranges())
+            self.last = replace(self.last, gone=gone, delta=self._listed is None, config={}, consumers=())
+        self._stored, self._needed, self._gone, self._listed = [], [], [], None
+        return self
 
 
 def _unpacked(data: bytes, most: int) -> tuple[bytes, bytes]:

@@ -10,7 +10,7 @@ import heapq
 from collections.abc import Iterator
 from typing import Any, BinaryIO, NamedTuple
 
-from ..batch import Batch, up_to
+from ..batch import Batch, sequences_of, up_to
 from ..codec.s2 import Stop
 from ..errors import FormatError
 from ..increments.chain import ChainSnapshot
@@ -59,7 +59,7 @@ class Combiner:
     def add(self, part: Part, stop: Stop) -> None:
         """Write a part. Its blocks are copied where that is possible."""
         if part.kept and not part.offset and can_copy(part.snapshot, self._v1):
-            _require(copy(part.snapshot, part.kept, self._writer, stop), part.kept.count)
+            _require(copy(part.snapshot, part.kept, self._writer, stop), (part,), stop)
         else:
             self.interleave((part,), stop)
 
@@ -69,7 +69,7 @@ class Combiner:
         for batch in _merged([part.batches(stop) for part in parts]):
             self._writer.batch(batch)
             found += len(batch)
-        _require(found, sum(part.kept.count for part in parts))
+        _require(found, parts, stop)
 
     def has_room(self, consumers: tuple[Consumer, ...]) -> bool:
         """Return whether finish can write these consumers."""
@@ -90,6 +90,9 @@ def _merged(sources: list[Iterator[Batch]]) -> Iterator[Batch]:
         heads = [(head and head.between(end + 1, HIGHEST)) or next(rest, None) for head, rest in zip(heads, sources)]
 
 
-def _require(found: int, wanted: int) -> None:
+def _require(found: int, parts: tuple[Part, ...], stop: Stop) -> None:
+    wanted = sum(part.kept.count for part in parts)
     if found != wanted:
-        raise FormatError("chain_incomplete", f"the message count is {found}, but the stream had {wanted}")
+        lacking = (part.kept.without(sequences_of(part.snapshot.batches(stop))) for part in parts)
+        first = next((f"sequence {one.first}" for one in lacking if one), "")
+        raise FormatError("chain_incomplete", f"the message count is {found}, but the stream had {wanted}", first)

@@ -54,7 +54,10 @@ def splice(snapshot: Snapshot, writer: V1Writer | V2Writer, stop: Stop = None) -
     """Write the messages of the moment, and return the state of the stream. Raises FormatError and OSError."""
     if not isinstance(snapshot, ChainSnapshot) or snapshot.before is None:
         raise ValueError("the recovery point is unknown")
-    return state_of(snapshot, copy(snapshot, snapshot.before.held, writer, stop), stop)
+    snapshot.account_for(copy(snapshot, snapshot.before.held, writer, stop), stop)
+    # As in a server's snapshot, the state also counts the omitted messages.
+    state = StreamState({key: snapshot.state[key] for key in _STATE})
+    return state.replace(num_deleted=state.last_seq - state.first_seq + 1 - state.messages)
 
 
 def copy(snapshot: Snapshot, kept: Ranges, writer: V1Writer | V2Writer, stop: Stop = None) -> int:
@@ -74,15 +77,6 @@ def copy(snapshot: Snapshot, kept: Ranges, writer: V1Writer | V2Writer, stop: St
         writer.batch(batch)
         found += len(batch)
     return found
-
-
-def state_of(snapshot: Snapshot, found: int, stop: Stop) -> dict[str, Any]:
-    """Return the state for a new snapshot with `found` messages. Raises FormatError if these are not all."""
-    wanted = snapshot.state.messages
-    if found != wanted and not (stop is not None and stop()):
-        raise FormatError("chain_incomplete", f"the message count is {found}, but the stream had {wanted}")
-    state = StreamState({key: snapshot.state[key] for key in _STATE})
-    return state.replace(num_deleted=state.last_seq - state.first_seq + 1 - wanted)
 
 
 def _copy_entries(
@@ -189,7 +183,7 @@ class _Blocks:
         self._member = member
         block_size(member.name, member.size)
         number = block_number(member.name) or 0
-        if number <= self._writer.last_block or not self._is_clean(number):
+        if self._snapshot.checks or number <= self._writer.last_block or not self._is_clean(number):
             self._content = bytearray()
             return
         block = self._index.blocks[number]

@@ -136,9 +136,9 @@ class Block:
         return FormatError(code, message, f"member {self.name}, byte {pos}")
 
 
-def read_blocks(path: Data, stop: Stop, known: int) -> t.Iterator[Block]:
+def read_blocks(path: Data, stop: Stop, known: int, engine: Engine | None = None) -> t.Iterator[Block]:
     """Return the message blocks of a snapshot. known: bytes of the stream. Raises FormatError and OSError."""
-    engine, allowed = choose(max(known, size_of(path))), allowance(path, known)
+    engine, allowed = engine or choose(max(known, size_of(path))), allowance(path, known)
     expanded, walker = Allowance(allowed.most), TarWalker(block_size)
     sources: list[Source] = []
     for frame in frames_of(path, stop, allowed):

@@ -16,6 +16,8 @@ from ..codec.highway_lanes import hashes
 from ..codec.kernels import CONTENT, END, HASH_SIZE, START, SUBJECT, SUBJECT_END
 from .blocks import Block
 
+#: In plain Python, checksums take so many times as long as reading the same bytes.
+CHECKSUM_COST = 8
 # More records at once would not fit into the processor's cache.
 _TOGETHER = 4096
 

@@ -22,12 +22,10 @@ from ..errors import FormatError
 from ..reader import Consumer
 from ..rewrite.stream_meta import StreamMeta
 from .blocks import Block
-from .checksums import damaged, signed
+from .checksums import CHECKSUM_COST, damaged, signed
 from .encode import TAR_BLOCK, consumer_identity, encode_consumer_positions, meta_members, tar_member
 from .reader import ERASED, HAS_HEADER, RECORD_HEAD
 
-# In plain Python, checksums take so many times as long as reading the same bytes.
-_SIGNING_COST = 8
 #: Servers keep one block in memory at a time, and write at most 8 MiB into one.
 _BLOCK = 4 * 1024 * 1024
 # A server notes each missing sequence inside a block. Between blocks, missing sequences cost nothing.
@@ -118,7 +116,7 @@ class V1Writer:
     def _flush(self) -> None:
         name, pieces, self._copied = f"msgs/{self.last_block}.blk", self._copied, []
         if self._new:
-            block = Block(name, bytes(self._new), choose(len(self._new) * _SIGNING_COST))
+            block = Block(name, bytes(self._new), choose(len(self._new) * CHECKSUM_COST))
             self._new = bytearray()
             pieces = [(signed(block, key_of(self._stream, self.last_block)), None)]
         if pieces:

@@ -408,6 +408,7 @@ class Backups(Result, total=False):
 class RepositoryProblem(t.TypedDict, total=False):
     id: str
     account: str
+    stream: str
     text: str
 
 
