@@ -194,6 +194,14 @@ unproven:
   type: list
   elements: dict
   version_added: 1.4.0
+backups_settled_until:
+  description:
+    - The backups show no open loss before this time (RFC 3339). With this result in O(last_picture), a later run reads
+      only the backup sets since then.
+    - V(null) without backup sets.
+  returned: with system account credentials
+  type: str
+  version_added: 1.4.0
 trusted:
   description: Whether the cluster was observed long enough for a reliable result.
   returned: with system credentials

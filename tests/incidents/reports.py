@@ -76,7 +76,7 @@ def restores(report: Report) -> list[dict[str, Any]]:
 
 
 def leads_to_history(report: Report) -> bool:
-    return ("history", {}) in _playbooks(report["next"])
+    return report["verb"] == "backup" and "run history" in report["sentence"]
 
 
 def needs_room(report: Report) -> bool:

@@ -260,7 +260,7 @@ def _words(root):
             yield from ((f"{_WORDS.get(title, 'error')} {word}", {}) for word in words & known)
     verifier = (root / "plugins" / "modules" / "jetstream_backup_info.py").read_text(encoding="utf-8")
     yield from ((f"problem {word}", {}) for word in set(re.findall(r"- V\((\w+)\) - ", verifier)) & known)
-    yield from ((f"finding {word}", {}) for word in re.findall(r'(?:[fF]inding|_Loss)\(\s*"(\w+)"', code))
+    yield from ((f"finding {word}", {}) for word in re.findall(r'(?:[fF]inding|_Loss|_Named)\(\s*"(\w+)"', code))
     for word in re.findall(r'Finding\(\s*f"\{kind\}(\w+)"', code):
         yield from ((f"finding {kind}{word}", {}) for kind in ("stream", "consumer"))
 

@@ -99,5 +99,7 @@ PLANTED = {
     "merge_repeats_silently": Patch("_restore/merge/result.py", "one.acked_ahead + ", ""),
     "merge_counts_unacked": Patch("_restore/merge/consumers.py", ".without(_unfinished(before)).count", ".count"),
     "late_redeliver_does_nothing": Patch("_restore/merge/plan.py", "elif job.options.redeliver:", "elif False:"),
-    "set_stays_protected": Patch("_repository/local/vanished.py", " or (name, one) in recovered", ""),
+    "set_stays_protected": Patch(
+        "_repository/local/vanished.py", "if verdict is None or verdict.protects:", "if True:"
+    ),
 }

@@ -116,6 +116,7 @@ async def info(context: Context) -> Outcome:
         **_identities(context, known.accounts),
         **finding_values(strays.held_back(found, astray)),
         **_unproven(lost),
+        "backups_settled_until": comparison.settled_until(picture.server_time_ns),
         "stray_copies": [strays.values(picture, one) for one in astray],
         "unloadable_streams": unloaded,
         "differing_replicas": [copies.values(picture, one) for one in differences],

@@ -50,12 +50,14 @@ async def judge_live(
     known: Kind | None = None,
     path: str = "",
     thorough: bool = True,
+    reads_keys: bool = False,
 ) -> Verdict:
     """Compare a live stream, or the backup that was just taken of it, with an earlier `backup`.
 
     `records`: the stream's merge log. `consumers`: the live ones. `known`: as in `Evidence`. `path`: the directory of
     `backup`, if it may be read.
     Without `thorough`, a stream whose counts look right costs no request. An incremental backup checks it anyway.
+    Without `reads_keys`, the backup of a bucket is read only if there are signs of a loss or a restore.
     """
     before, state = state_of(backup), state_of(now)
     if consumers is not None:
@@ -64,10 +66,10 @@ async def judge_live(
     evidence = Evidence(state.read_ns, restores, known, kept_running=served_backup(session.js, backup))
     verdict = judge(before, state, evidence)
     is_unusual = is_urgent(verdict, evidence) or verdict.replaced
-    if not (verdict.wants and (thorough or is_unusual)):
+    stored = Stored.at(before, path) if path and (is_unusual or reads_keys) else None
+    needs_keys = stored and Question.KEYS in verdict.wants and is_worth_reading(before, urgent=False)
+    if not (verdict.wants and (thorough or is_unusual or needs_keys)):
         return verdict
-    # Reading the last backup of each changed bucket would slow every run down.
-    stored = Stored.at(before, path) if path and is_unusual else None
     with contextlib.suppress(NatsError):  # a backup that is taken must still be committed
         return judge(before, state, await session.run(lambda js: with_answers(js, before, state, evidence, stored)))
     return verdict

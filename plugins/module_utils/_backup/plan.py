@@ -220,8 +220,10 @@ async def _compared(
     # A continuous backup lists the logs only once, and most merges change the creation time.
     records = target.log.read_if_listed() if before.created == info.created else target.log.read_if_possible()
     guards = options.replaces and not options.force
+    # Only a continuous backup has a pool. It cannot read a bucket's backup in each interval.
+    reads = options.pool is None
     verdict = await judge_live(
-        session, before, info, records, consumers=source.consumers, path=target.path, thorough=guards
+        session, before, info, records, consumers=source.consumers, path=target.path, thorough=guards, reads_keys=reads
     )
     if verdict.protects and guards:
         what, has = "was rolled back or recreated", "no longer has"

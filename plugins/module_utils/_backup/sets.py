@@ -54,9 +54,11 @@ _RETIRED_AFTER = 7 * 86400 * SECOND
 
 def may_have_lost(result: StreamResult) -> bool:
     """Whether a stream has to be compared with its previous backup. An incremental backup rules out all but a purge."""
-    if result.new_messages is not None:
-        return any(note.kind == "stream_purged" for note in result.warnings)
-    return result.status != "unchanged"
+    return result.status != "unchanged" if result.new_messages is None else _is_purged(result)
+
+
+def _is_purged(result: StreamResult) -> bool:
+    return any(note.kind == "stream_purged" for note in result.warnings)
 
 
 class SetBackup(AccountBackup):
@@ -295,7 +297,7 @@ class SetBackup(AccountBackup):
                 if now and kind is None and not traits_of(now.config).mergeable and self._is_recovered(name, known):
                     continue
                 async with slots:
-                    verdict = await self._verdict(name, one, now, logs, kind, thorough=is_saved)
+                    verdict = await self._verdict(name, one, now, logs, kind, result if is_saved else None)
                 if verdict:
                     verdicts[name, one] = verdict
                     self._recovered.update([(name, one)] if kind and now and not verdict.is_loss else [])
@@ -320,18 +322,28 @@ class SetBackup(AccountBackup):
         now: StreamInfo | Manifest | None,
         logs: merge_log.MergeLogs,
         known: Kind | None,
-        *,
-        thorough: bool,
+        saved: StreamResult | None,
     ) -> Verdict | None:
-        """Compare a stream with its backup in the set `name`; `None` if that is impossible."""
+        """Compare a stream with its backup in the set `name`; `None` if that is impossible.
+
+        `saved`: the result of this run, if it has a current backup of the stream.
+        """
         path = directory_of(os.path.join(self._path, name), stream)
         with contextlib.suppress(InvalidBackupError):
             if (manifest := load_manifest(path)) is None:
                 return None
             if now is None:
                 return judge(state_of(manifest), None, Evidence(time_ns(self._moment)))
-            records = logs.merges(stream)
-            return await judge_live(self._session, manifest, now, records, known=known, path=path, thorough=thorough)
+            return await judge_live(
+                self._session,
+                manifest,
+                now,
+                logs.merges(stream),
+                known=known,
+                path=path,
+                thorough=saved is not None,
+                reads_keys=saved is not None and _is_purged(saved),
+            )
         return None
 
     async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:

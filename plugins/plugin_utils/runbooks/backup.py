@@ -567,8 +567,8 @@ def _with_purges(report: Draft, warnings: Warnings, protected: t.Container[str])
     """Name the streams that were purged since their previous backup."""
     purged = (f"{one['account']} > {one['stream']}" for one in details(warnings) if one["code"] == "stream_purged")
     if labels := sorted({one for one in purged if one not in protected}):
-        report["sentence"] += f" Messages were purged from {listing(labels, 4)}."
-        report["next"] = [*report.get("next", ()), commands.run("history", {})]
+        # That can be routine, so it is no step under next.
+        report["sentence"] += f" Messages were purged from {listing(labels, 4)}. If that was a mistake, run history."
     return report
 
 

@@ -175,7 +175,10 @@ def conclude(facts: Facts) -> Draft:
     }
     unproven = {f"{name} > {stream}": why for name, own in live.items() for stream, why in own["unproven"].items()}
     unproven.update({f"{one['account']} > {one['stream']}": one["cause"] for one in ambiguous})
-    report["details"]["unproven"] = list(unproven)
+    # Such as a stream that its server cannot load.
+    found = (one for own in live.values() for findings in own["findings"].values() for one in findings)
+    faults = [one for one in found if one["severity"] == CRITICAL and one["id"] not in open_losses.LOSSES]
+    report["details"]["unproven"] = list(dict.fromkeys([*unproven, *(one["objects"][0] for one in faults)]))
     report["evidence"] = [f"{one['account']} > {one['stream']}: {one['msg']}" for one in ambiguous]
     warnings = [warning for name, one in read.items() for warning in module_warnings(one, name)]
     # A pattern needs to match in only one account.
@@ -191,19 +194,21 @@ def conclude(facts: Facts) -> Draft:
     labels = [*(one["objects"][0] for one in later), *(f"{one['account']} > {one['stream']}" for one in losses[::-1])]
     notable = len(later) + sum(timeline.is_notable(dict(one)) for one in events)
     unseen = {name: own["failure"] for name, own in live.items() if own["failure"]}
-    report["outcome"], report["sentence"] = "done", _summary(notable, len(read), labels, is_offline=bool(unseen))
+    report["outcome"], report["sentence"] = (
+        "done",
+        _summary(notable, len(read), labels, is_partial=bool(unseen or faults)),
+    )
     report["sentence"] += open_losses.describe_unproven(unproven)
     ends = [each["newest"] for name in unseen for each in read[name]["recovery_windows"]]
     unchecked = [verdict.because(f"losses after {moment(min(ends))}", next(iter(unseen.values())))] if ends else []
-    others = (one for own in live.values() for findings in own["findings"].values() for one in findings)
-    return verdict.close(report, (one for one in others if one["id"] not in open_losses.LOSSES), unchecked=unchecked)
+    return verdict.close(report, faults, unchecked=unchecked)
 
 
-def _summary(events: int, accounts_read: int, losses: t.Sequence[str], *, is_offline: bool) -> str:
-    """`losses`: the stream of each open one."""
+def _summary(events: int, accounts_read: int, losses: t.Sequence[str], *, is_partial: bool) -> str:
+    """`losses`: the stream of each open one. `is_partial`: not all live streams could be compared."""
     found = f"Found {count(events, 'event')}"
     if not losses:
-        ending = ". The backups show no loss." if is_offline else ", and no open loss."
+        ending = ". The backups show no loss." if is_partial else ", and no open loss."
         return f"{found} in {count(accounts_read, 'account')}{ending}"
     return (
         f"{found}, with {len(losses):,} open {'loss' if len(losses) == 1 else 'losses'} in "

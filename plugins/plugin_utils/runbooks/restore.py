@@ -343,7 +343,7 @@ def conclude(facts: Facts) -> Draft:
         report["sentence"] += restoring.describe_merges(runs)
     if plan:
         report["sentence"] += restoring.describe_lacking(restoring.lacking(shown)) + restoring.describe_skipped(rows)
-    return restoring.close(_with_earlier_losses(report, facts), facts, shown)
+    return _with_earlier_losses(restoring.close(report, facts, shown), facts)
 
 
 def _warn_of_new_ids(facts: Facts) -> list[str]:

@@ -158,6 +158,19 @@ def test_an_accepted_purge_does_not_cover_the_next_one(server, books, backs_up):
     assert (contents(server), operator.findings("stream_purged")) == (old, [])
 
 
+def test_merged_messages_can_be_purged_again_before_their_next_backup(server, books):
+    create(server, "S", b"old", 9)
+    books.run("backup")
+    old, operator = contents(server), Operator(books)
+    oracle.ask(server, "STREAM.PURGE.S")
+    books.run("backup")
+    for _purge in range(2):
+        assert [len(operator.findings("stream_purged")) for _again in range(2)] == [1, 1]
+        operator.run_next("restore")
+        assert (contents(server), operator.findings("stream_purged")) == (old, [])
+        oracle.ask(server, "STREAM.PURGE.S")
+
+
 @pytest.mark.parametrize("point", ["fenced", "deleted"])
 def test_an_unfinished_restore(server, books, tmp_path, point):
     create(server, "S", b"old", 5)

@@ -146,7 +146,7 @@ def test_each_entry_of_the_readme_leads_to_the_undo_of_a_purge(make_server, tmp_
     new = oracle.dump(server, "ORDERS")
     if backs_up:
         night = books.run("backup")
-        assert (night.code, night.report["next"]) == (0, ["ansible-playbook natsops.jetstream.history"]), night.output
+        assert (night.code, night.names("APP > ORDERS", "history")) == (0, True), night.output
     asked = ("--check", "-e", "restore_on_conflict=merge") if verb == "restore" else ()
     shown = books.run(verb, *asked)
     assert (shown.code, oracle.dump(server, "ORDERS")) == (0, new), shown.output

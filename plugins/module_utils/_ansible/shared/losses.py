@@ -25,9 +25,10 @@ from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, OptionsError
 from ..._nats.listing import AT_ONCE
 from ..._repository.checks.evidence import Stored, is_urgent, restores_since
-from ..._repository.checks.reader import opened_directory
+from ..._repository.checks.reader import Opener, Query, opened_directory
 from ..._repository.errors import BackupError
 from ..._repository.local import merge_log
+from ..._repository.local.directory import STREAM_FILES
 from ..._repository.local.vanished import known_kind
 from ..._repository.repository import never
 from ..._snapshot.states import Key, State, time_ns
@@ -86,6 +87,22 @@ def _account_of(path: str) -> str:
     return os.path.dirname(os.path.dirname(path))
 
 
+def _openers(history: StoredHistory) -> list[Opener]:
+    from ..._repository.remote.check import StoreReader  # noqa: PLC0415  only stores need it, and it loads slowly
+    from ..._repository.remote.repository import StoreRepository  # noqa: PLC0415
+
+    repository = StoreRepository(history.store, history.directory, lambda: history.identities)
+    reader = StoreReader(repository, Query(), history.heads)
+    reader.warnings = history.warnings
+    return reader.openers()
+
+
+def _downloaded(history: StoredHistory, backup: KnownBackup) -> t.ContextManager[str]:
+    from ..._repository.remote.outline import scratch_files  # noqa: PLC0415  as in _openers
+
+    return scratch_files(history.open(backup.path.split("/")[-2]), backup.stream, STREAM_FILES)
+
+
 @dataclasses.dataclass
 class _Source:
     """`backup`: the one of `earlier`, or the newest one for a picture. `stored`: its messages, if they can be read."""
@@ -116,6 +133,8 @@ class Comparison:
         self._accepted = given_up(context, known.accounts)
         self._unproven: dict[Key, str] = {}
         self._sources: list[_Source] = []
+        #: The timelines show an open loss after each of these times, or could not be read after it.
+        self._unsettled: list[int] = []
         last = known.last
         # A backup in the directory from before a rename remains evidence until a later cluster state proves that
         # nothing was lost. No backup run updates it, so it must not count for longer.
@@ -136,6 +155,11 @@ class Comparison:
         """About backups that cannot be used."""
         return [*self._known.warnings, *(note for one in self._histories for note in one.warnings)]
 
+    def settled_until(self, now_ns: int) -> str | None:
+        """The time from which a later run has to read the timelines."""
+        at = min([now_ns, *self._unsettled])
+        return time_text(at) if at and self._by_path else None
+
     def _read_log(self, path: str, stream: str) -> merge_log.Merges:
         if history := self._by_path.get(_account_of(path)):
             return history.logs.merges(stream)
@@ -152,7 +176,7 @@ class Comparison:
             return
         earlier, remote = dataclasses.replace(backup.earlier(), **fields), self._remote.get(_account_of(backup.path))
         if not earlier.recovery_point:
-            files = functools.partial(remote.files, backup) if remote else None
+            files = functools.partial(_downloaded, remote, backup) if remote else None
             stored = Stored(earlier.state, files) if files else Stored.at(earlier.state, backup.path)
         self._sources.append(_Source(earlier, backup, stored))
 
@@ -181,20 +205,21 @@ class Comparison:
         account = self._accounts.of_stored((about and about.account) or history.name)
         if self._only not in ("", account):
             return
-        since = int(self._proven * 1e9) if last and last.unproven is not None else 0
-        since = min([since, *(at for key, at in (last.doubted.items() if last else ()) if at and key[0] == account)])
+        since = last.settled_ns if last and self._proven else 0
         try:
             remote = self._remote.get(address)
-            openers = remote.openers() if remote else [functools.partial(opened_directory, one) for one in history.sets]
+            openers = _openers(remote) if remote else [functools.partial(opened_directory, one) for one in history.sets]
             search = Search(AccountHistory(address, openers, history.logs.merges).since(since), ["*"], [], never)
         except (BackupError, StoreError) as exc:
             text = f"Cannot look for losses before the newest backup set of {address}: {exc}"
             history.warnings.append(Note("not_compared", text, cause="timeline", account=account))
             self._unproven.update({key: NOT_COMPARED for key in self._newest if key[0] == account})
+            self._unsettled.append(since)
             return
         history.warnings += search.warnings
+        self._unsettled += [since] if search.warnings else []
         if last and since and history.sets[0].finished_ns < since:
-            earlier = (last.unproven or {}).items()
+            earlier = last.unproven.items()
             self._unproven.update(one for one in earlier if one[0][0] == account and one[1] != NOT_COMPARED)
         self._unproven.update({(account, stream): cause for stream, cause in search.ambiguities()})
         noted = {(one.earlier.state.key, one.earlier.state.last_ts) for one in self._sources if one.earlier.protected}
@@ -205,6 +230,8 @@ class Comparison:
             is_cleared = not since and event.kind != "purged" and event.later.first_ns < self._proven * 1e9
             if is_cleared or ((account, stream), point.state.last_ts) in noted:
                 continue
+            # Also if the live stream has the messages again. It can lose them before they are backed up.
+            self._unsettled.append(point.recovery_ns)
             path, state = f"{address}/{point.set_names[0]}/{stream}", point.state
             backup = KnownBackup(
                 account, stream, path, point.first_ns / 1e9, state=state, id=point.chain, place=point.place

@@ -12,15 +12,10 @@ from ..._base.notes import Note
 from ..._base.paths import account_of
 from ..._base.times import parse_ns
 from ..._cluster.picture.inventory import KnownBackup
-from ..._repository.checks.reader import Opener, Query
 from ..._repository.errors import BackupError
-from ..._repository.local.directory import STREAM_FILES
 from ..._repository.local.merge_log import MergeLogs
-from ..._repository.remote.check import StoreReader
 from ..._repository.remote.layout import SetHead, read_set
-from ..._repository.remote.outline import scratch_files
 from ..._repository.remote.records import PublicRecords
-from ..._repository.remote.repository import StoreRepository
 from ..._repository.remote.sets import Source
 from ..._store.place import StoreError
 from ..._store.store import Store
@@ -44,22 +39,23 @@ class StoredHistory(History):
     """Only the newest set is in `sets`. An older one is opened when it is needed."""
 
     def __init__(self, store: Store, directory: str, heads: t.Sequence[SetHead], identities: list[t.Any]) -> None:
-        self._store, self._directory, self._heads, self._identities = store, directory, heads, identities
-        source = self._open(heads[-1].name)
+        self.store, self.directory, self.heads, self.identities = store, directory, heads, identities
+        source = self.open(heads[-1].name)
         opened, manifests = source.backup_set, source.manifests()
         super().__init__(account_of(directory), [opened], MergeLogs(PublicRecords(store, directory)))
         self._manifests = {heads[-1].name: manifests}
         self.newest = [of_manifest(one, f"{opened.path}/{stream}", self.name) for stream, one in manifests.items()]
 
-    def _open(self, name: str) -> Source:
-        store, directory = self._store, self._directory
-        return Source(store, directory, read_set(store, directory, name), self._identities)
+    def open(self, name: str) -> Source:
+        """The set of that name."""
+        store, directory = self.store, self.directory
+        return Source(store, directory, read_set(store, directory, name), self.identities)
 
     def _backup(self, name: str, stream: str) -> KnownBackup | None:
-        path = f"{self._store.place}/{self._directory}/{name}"
+        path = f"{self.store.place}/{self.directory}/{name}"
         if name not in self._manifests:
             try:
-                self._manifests[name] = self._open(name).manifests()
+                self._manifests[name] = self.open(name).manifests()
             except (StoreError, BackupError) as exc:
                 self._manifests[name] = {}
                 text = f"place: {path} cannot be used: {exc}"
@@ -68,22 +64,10 @@ class StoredHistory(History):
         return of_manifest(manifest, f"{path}/{stream}", self.name) if manifest else None
 
     def finished(self) -> list[int]:
-        return [parse_ns(one.finished_at) for one in self._heads]
+        return [parse_ns(one.finished_at) for one in self.heads]
 
     def lost(self, name: str, stream: str) -> KnownBackup | None:
         return self._backup(name, stream)
 
-    def openers(self) -> list[Opener]:
-        """Its recovery points, for a timeline."""
-        reader = StoreReader(
-            StoreRepository(self._store, self._directory, lambda: self._identities), Query(), self._heads
-        )
-        reader.warnings = self.warnings
-        return reader.openers()
-
-    def files(self, backup: KnownBackup) -> t.ContextManager[str]:
-        """Yield a temporary directory with the files of one of its backups."""
-        return scratch_files(self._open(backup.path.split("/")[-2]), backup.stream, STREAM_FILES)
-
     def backups(self, stream: str) -> t.Iterator[KnownBackup]:
-        return filter(None, (self._backup(one.name, stream) for one in reversed(self._heads)))
+        return filter(None, (self._backup(one.name, stream) for one in reversed(self.heads)))

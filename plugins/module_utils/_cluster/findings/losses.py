@@ -161,13 +161,17 @@ def find_losses(
             found.append(_reset(max(reset, key=lambda one: one.taken)))
         elif now is not None:
             found.extend(_consumers(now, [one for one in judged if not one.earlier.recovery_point], last_merge))
-        if cause := next(filter(None, (_doubt(one) for one in current if one.earlier.path and one not in losses)), ""):
+        if cause := next(filter(None, map(_doubt, current)), ""):
             unproven[key] = cause
     return Losses(found, unproven)
 
 
 def _doubt(compared: _Loss) -> str:
     verdict = compared.verdict
+    if not compared.earlier.path:
+        return "overwrites" if verdict.is_loss and Question.KEYS in verdict.wants else ""
+    if verdict.is_loss:
+        return ""
     return verdict.hidden_by or (NOT_COMPARED if verdict.wants - {Question.KEYS} else "")
 
 
@@ -274,12 +278,15 @@ def _possible_losses(
     now: State | None, unaccepted: list[_Loss], losses: list[_Loss], accounts: AccountIndex
 ) -> list[Finding]:
     """The warnings about one stream, each with the backup that has the messages."""
-    with_backup = [one for one in unaccepted if one.earlier.path]
-    if unaccepted and not with_backup:
-        # The picture shows a further loss after an accepted one.
-        backups = [one for one in losses if one.earlier.path]
-        with_backup = [max(backups, key=lambda one: one.earlier.taken) if backups else unaccepted[0]]
-    largest = sorted(with_backup, key=lambda one: (-one.verdict.lost, -one.earlier.taken))[:_MOST_PER_STREAM]
+    chosen = [one for one in unaccepted if one.earlier.path]
+    if unaccepted and not chosen:
+        if backups := [one for one in losses if one.earlier.path]:
+            # The picture shows a further loss after an accepted one.
+            chosen = [max(backups, key=lambda one: one.earlier.taken)]
+        else:
+            # It has no messages that would tell a purge from compaction.
+            chosen = [one for one in unaccepted if Question.KEYS not in one.verdict.wants]
+    largest = sorted(chosen, key=lambda one: (-one.verdict.lost, -one.earlier.taken))[:_MOST_PER_STREAM]
     return [_possible_loss(now, one, accounts) for one in sorted(largest, key=lambda one: -one.earlier.taken)]
 
 
@@ -317,7 +324,8 @@ def _named_possible(loss: _Loss) -> _Named:
         text = f"The stream was restored, recreated or rolled back. Cannot tell whether it has lost up to {missing}."
         return _Named("loss_unproven", text)
     if verdict.kind is Kind.PURGED:
-        return _Named("stream_purged", f"A purge or deletion has removed {missing}.")
+        doubt = " A lost disk or a partial restore would look the same." if verdict.may_mask_loss else ""
+        return _Named("stream_purged", f"A purge or deletion has removed {missing}.{doubt}")
     lacks = f"up to {missing}" if verdict.lost else "its configuration and consumers"
     return _Named("stream_incomplete", f"The stream was deleted or rolled back. Still missing: {lacks}.")
 

@@ -142,10 +142,12 @@ class LastPicture:
     account_ids: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
     definitions: t.Mapping[tuple[str, str], Definition] = dataclasses.field(default_factory=dict)
     clock_offset: float = 0.0
-    #: The streams with a possible loss, each with the earliest recovery point of its findings; 0 if they have none.
-    doubted: t.Mapping[tuple[str, str], int] = dataclasses.field(default_factory=dict)
-    #: The cause for each entry of the result `unproven`. `None` before 1.4.0, which did not look for purges.
-    unproven: t.Mapping[tuple[str, str], str] | None = None
+    #: The streams with a finding about a possible loss.
+    doubted: frozenset[tuple[str, str]] = frozenset()
+    #: The result `backups_settled_until`, in nanoseconds; 0 without one.
+    settled_ns: int = 0
+    #: The cause for each entry of the result `unproven`.
+    unproven: t.Mapping[tuple[str, str], str] = dataclasses.field(default_factory=dict)
 
     def renamed(self, accounts: AccountIndex) -> LastPicture:
         """The same with the current display names."""
@@ -158,8 +160,8 @@ class LastPicture:
             states=tuple(dataclasses.replace(one, account=name(one.account)) for one in self.states),
             account_ids={key: name(one) for key, one in self.account_ids.items()},
             definitions={(name(key[0]), key[1]): one for key, one in self.definitions.items()},
-            doubted={(name(key[0]), key[1]): one for key, one in self.doubted.items()},
-            unproven=self.unproven and {(name(key[0]), key[1]): one for key, one in self.unproven.items()},
+            doubted=frozenset((name(account), stream) for account, stream in self.doubted),
+            unproven={(name(key[0]), key[1]): one for key, one in self.unproven.items()},
         )
 
     @classmethod
@@ -199,21 +201,19 @@ class LastPicture:
             shapes.listed(shapes.text)(list(ids.values()), "account_ids")
             offset = taken - raw["taken"]
             found = cls(taken, listed, accounts, copies, frozenset(ephemeral), states, alone, ids, defined, offset)
-            if "unproven" not in raw:
-                return found
-            unproven = {(one["account"], one["stream"]): one["cause"] for one in raw["unproven"]}
-            return dataclasses.replace(found, doubted=_doubted(raw.get("findings") or ()), unproven=unproven)
+            return dataclasses.replace(
+                found,
+                doubted=_doubted(raw.get("findings") or ()),
+                settled_ns=time_ns(raw.get("backups_settled_until")),
+                unproven={(one["account"], one["stream"]): one["cause"] for one in raw.get("unproven") or ()},
+            )
         except (ValueError, KeyError, TypeError, OverflowError) as exc:
             raise LastPictureError(f"{problem} ({type(exc).__name__}: {exc}).") from None
 
 
-def _doubted(findings: t.Iterable[t.Mapping[str, t.Any]]) -> dict[tuple[str, str], int]:
-    found: dict[tuple[str, str], int] = {}
-    for one in (one for one in findings if one["id"] in POSSIBLE_LOSSES):
-        for account, _arrow, stream in (label.rpartition(" > ") for label in one["objects"]):
-            times = (found.get((account, stream)), time_ns(one.get("recovery_point")))
-            found[account, stream] = min(filter(None, times), default=0)
-    return found
+def _doubted(findings: t.Iterable[t.Mapping[str, t.Any]]) -> frozenset[tuple[str, str]]:
+    labels = (label for one in findings if one["id"] in POSSIBLE_LOSSES for label in one["objects"])
+    return frozenset((account, stream) for account, _arrow, stream in (one.rpartition(" > ") for one in labels))
 
 
 def current_names(account_ids: t.Mapping[str, str], accounts: AccountIndex) -> t.Callable[[str], str]:

@@ -27,7 +27,7 @@ Files = t.Callable[[], t.ContextManager[str]]
 #: Finds the overlap with an earlier state, which can be slow. Returns `None` if the messages cannot be read.
 FindOverlap = t.Callable[[State], t.Optional[Overlap]]
 # Bytes of a backup that is worth reading: in any case, and if the counts suggest a loss.
-_SMALL, _LARGE = 16 << 20, 2 << 30
+_SMALL, _LARGE = 2 << 20, 2 << 30
 # Each key takes about 60 bytes of memory.
 _MOST_KEYS = 2_000_000
 _UNREADABLE = (BackupError, FormatError, StoreError, OSError)

@@ -18,7 +18,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CERTAIN_LOSSES
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import (
+    CERTAIN_LOSSES,
+    POSSIBLE_LOSSES,
+)
 
 from ..report import Draft, Json, Step, result_entry, sentence_of
 from . import accounts, cluster, files, given_up, loss, pods, records, restoring, strays, verdict
@@ -245,6 +248,8 @@ def add_to_report(
         return verdict.close(
             report, (one for one in left if not (one["id"] in LOSSES and one["objects"][0] in planned))
         )
+    possible = (verdict.as_warning(one) for one in left if one["id"] in POSSIBLE_LOSSES)
+    report["warnings"] = [*report.get("warnings", []), *possible]
     dead = [name for one in left if one["id"] == "member_dead" for name in one["objects"]]
     dead += [name for group in cluster.unavailable(result).values() for name in cluster.dead_replicas(group)]
     if dead:
