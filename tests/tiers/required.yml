@@ -103,6 +103,9 @@ quick:
   - integration/restore/test_deferred_digest.py::test_a_live_stream_is_not_touched[merge-purge]
 
 ci:
+  - integration/backup/test_returned_messages.py::test_a_merge_between_two_purges[unlogged]
+  - integration/tail/test_tracked_deletions.py::test_a_busy_bucket[single-3]
+  - integration/tail/test_tracked_deletions.py::test_an_audit_finds_what_the_counts_hide[single-backups]
   - integration/cluster/test_changed_since_backup.py::test_every_kind_of_change_is_kept[recreates]
   - integration/archive/test_recovery_window.py::test_a_nightly_prune_keeps_the_continuous_history_of_the_window[store]
   - integration/archive/test_recovery_window.py::test_new_chains_and_nightly_backups_leave_no_gap[directory]

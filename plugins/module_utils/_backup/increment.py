@@ -41,6 +41,7 @@ from .._snapshot.ranges import Ranges
 from .._snapshot.reader import open_snapshot
 from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
+from .deletions import FEW_RANGES, last_deletions
 from .options import Transfer
 from .positions import overwritten_subjects, replaces_messages
 from .preflight import Source, read_sources, server_of, stored_config
@@ -49,7 +50,6 @@ from .tail.cache import DeletionCache, Entry, name_of
 from .tail.model import AT_ANY_COST, Before, ContinuityError, CostError, DeniedError, Head, Limits, TailError
 from .tail.pool import ReaderPool
 from .tail.read import read_tail
-from .tail.tracker import is_aged
 
 # Nanoseconds that the clocks of a stream's successive leaders may differ.
 _CLOCK = 600_000_000_000
@@ -61,8 +61,6 @@ _SMALL = 8 << 20
 _COPY = 1 << 20
 # So few bytes are read without a thread, and written from memory. A change of the thread would cost more.
 _SHORT = 16 * 1024
-# So few deleted ranges are stored in full, as every release can read them. They take a few hundred bytes.
-_FEW_RANGES = 256
 
 
 async def take_increment(
@@ -87,10 +85,8 @@ async def take_increment(
     chain_end = functools.partial(previous.chain_end, before)
     try:
         last = chain_end() if _ends_short(manifest) else await worker.call(chain_end)
-        cached = await cache.take(manifest) if cache and manifest.state.num_deleted > _FEW_RANGES else Entry()
-        deleted = cached.gone if last.deleted is None else last.deleted
-        if deleted is None and manifest.chain:
-            deleted = await in_thread(lambda _stop: previous.replayed_deletions(before))
+        cached = await last_deletions(before, last.deleted, previous, cache)
+        deleted = cached.gone
     except (FormatError, OSError) as exc:
         return broken(f"the last incremental backup is unreadable: {exc}", cause="increment_damaged")
     writer = IncrementWriter(before, stage, previous)
@@ -146,7 +142,7 @@ async def take_increment(
         finish = functools.partial(writer.finish, moment, about, delta)
         written, size = finish() if writer.is_small else await worker.call(finish)
         done = True
-        if cache and (head.gone.runs > _FEW_RANGES or is_aged(head.info, Limits())):
+        if cache and (head.gone.runs > FEW_RANGES or written.deleted is None):
             entry = Entry(name_of(written), head.gone, cached.index, name_of(manifest), delta, cached.file)
             await cache.put(written.stream, entry)
     except ContinuityError as exc:
@@ -440,7 +436,7 @@ class IncrementWriter:
         """
         chain, stored = self._manifest.chain or _new_chain(self._manifest), moment
         # A chain begins with all deletions, because its snapshot may have been taken while the stream changed.
-        if delta is not None and chain["moments"] and moment.gone.runs > max(delta.runs, _FEW_RANGES):
+        if delta is not None and chain["moments"] and moment.gone.runs > max(delta.runs, FEW_RANGES):
             chain, stored = {**chain, "deltas": True}, dataclasses.replace(moment, gone=delta, delta=True)
         memory = io.BytesIO()
         file, writer = self._disk or self._begin(memory)

@@ -161,7 +161,7 @@ async def plan_backup(
     source: Source | None = None
     if target.glanced is not None and not options.renew:
         source = await session.run(read)
-        if _is_current(target.glanced, source) and not _was_merged(session, target.glanced, source, target):
+        if _is_current(target.glanced, source) and not info.state.num_deleted:
             return Unchanged(target.glanced, source.notes)
     base = await _inspect(target, info.name, options, write=write)
     if options.replaces:
@@ -173,9 +173,7 @@ async def plan_backup(
     if reason is None and (options.renew or (manifest and _was_merged(session, manifest, source, target))):
         reason = Reason(Cause.CHANGED)
     if reason is None:
-        manifest = t.cast("Manifest", manifest)
-        doubts = (manifest.suspect.sentence(info.name),) if manifest.suspect else ()
-        return Unchanged(manifest, (*source.notes, *doubts))
+        return await _with_same_counts(session, t.cast("Backup", base), source, target, options, write=write)
     if manifest is not None:
         source = await _compared(session, source, manifest, target, options)
     instead = why_full(source, base, reason, options, target.previous)
@@ -195,6 +193,21 @@ def _was_merged(session: Session, manifest: Manifest, source: Source, target: Ta
     records = target.log.read_if_listed() if manifest.state.num_deleted else ()
     merges = logged_merges(session, state_of(source.info), records) if records else ()
     return any(one.at > manifest.recovery_ns and not one.plain for one in merges)
+
+
+async def _with_same_counts(
+    session: Session, base: Backup, source: Source, target: Target, options: BackupOptions, *, write: bool
+) -> Unchanged | Full:
+    """The plan for a stream that looks unchanged. It is not if other messages are deleted than in its backup."""
+    info, manifest = source.info, t.cast("Manifest", base.manifest)
+    if info.state.num_deleted:
+        from .deletions import hidden_change  # noqa: PLC0415  it loads slowly
+
+        if why := await session.run(lambda js: hidden_change(js, info, base, target.previous, options, write=write)):
+            note = Note("continuity_broken", why, cause="stream_changed", stream=info.name)
+            return Full(await _compared(session, source, manifest, target, options), Reason(Cause.CHANGED), note)
+    doubts = (manifest.suspect.sentence(info.name),) if manifest.suspect else ()
+    return Unchanged(manifest, (*source.notes, *doubts))
 
 
 async def _inspect(target: Target, stream: str, options: BackupOptions, *, write: bool) -> Backup | None:

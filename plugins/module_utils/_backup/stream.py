@@ -111,6 +111,11 @@ async def transfer_if_changed(
             plan = Full(plan.source, plan.reason, increment)
         async with slot or no_slot():
             result = await _full(session, plan, options, staging, writer)
+            unlisted = result.manifest and result.manifest.deleted is None and result.manifest.state.num_deleted
+            if unlisted and options.mode != "full" and not target.previous.can_merge:
+                from .deletions import cache_snapshot  # noqa: PLC0415  as in _increment
+
+                await cache_snapshot(directory_of(staging.stage, info.name), options)
             return _warned(dataclasses.replace(result, path=target.path))
 
 

@@ -9,6 +9,7 @@ import asyncio
 import dataclasses
 import json
 import random
+import shutil
 from typing import Any
 
 import pytest
@@ -100,6 +101,62 @@ async def test_a_bucket(running: Any, history: int, server_version: str) -> None
     chain.before = dataclasses.replace(chain.before, gone=chain.before.gone.joined(Ranges(((900, 900),))))
     with pytest.raises(TailError, match=r"900 .*reappeared"):
         await chain.check()
+
+
+@pytest.mark.parametrize("sign", ["backups", "time", "purge", "new leader"])
+async def test_an_audit_finds_what_the_counts_hide(running: Any, sign: str) -> None:
+    """The backup has message 900 as deleted, and lacks the deletion of message 901."""
+    chain = Chain(running, max_msgs_per_subject=1)
+    await chain.check()
+    if sign == "purge":
+        chain.delete(50)
+        await chain.check()
+    chain.delete(901)
+    chain.before = dataclasses.replace(chain.before, gone=chain.before.gone.joined(Ranges.of([900])))
+    if sign == "time":
+        chain.index.audit.time_ns -= 3600 * 10**9
+    elif sign == "new leader" and isinstance(chain.endpoint, Cluster):
+        leader = chain.endpoint.stream_leader("S")
+        oracle.ask(chain.endpoint, "STREAM.LEADER.STEPDOWN.S")
+        wait_for(lambda: chain.endpoint.stream_leader("S") is not leader, 30, "another leader")
+    elif sign == "new leader":
+        chain.endpoint.restart()
+    async with kit.opened(chain.endpoint) as js:
+        for key in range(9 if sign == "backups" else 0):
+            chain.write(10 + key)
+            await chain.take(js)
+        with pytest.raises(TailError, match=r"900 .*reappeared"):
+            await chain.take(js)
+
+
+@pytest.mark.parametrize("history", [1, 3])
+async def test_incidents_against_a_plain_client(make_server: MakeServer, history: int, tmp_path) -> None:
+    """After a crash with a disk of an earlier time, a backup either equals the stream or is refused."""
+    server, rng, refused = make_server(), random.Random(history), 0
+    chain = Chain((server, 1), max_msgs_per_subject=history)
+    for number in range(6):
+        chain.write(*rng.sample(range(2, KEYS), 20))
+        server.stop()
+        shutil.copytree(server.store, disk := tmp_path / str(number))
+        server.start()
+        lost, other = rng.sample([one.seq for one in chain.messages[100:] if one.subject.endswith("7")], 2)
+        oracle.request(server, "STREAM.MSG.DELETE.S", {"seq": lost})
+        await chain.check()
+        server.kill()
+        if number % 2:
+            shutil.rmtree(server.store)
+            shutil.copytree(disk, server.store)
+        server.start()
+        oracle.request(server, "STREAM.MSG.DELETE.S", {"seq": other})
+        chain.write(rng.randrange(2, 50))
+        returned = {one.seq for one in oracle.dump(server, "S") if one.seq in chain.before.gone}
+        if not returned:
+            await chain.check()
+            continue
+        with pytest.raises(TailError, match=f"{min(returned)} .*reappeared"):
+            await chain.check()
+        (chain.before, chain.messages), chain.index, refused = kit.record(server, "S"), MessageIndex(), refused + 1
+    assert refused >= 3
 
 
 @pytest.mark.parametrize("history", [1, 3])

@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
+import struct
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.audit import Audit
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.cache import DeletionCache, Entry, name_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.index import keys_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.index import MessageIndex, keys_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamState
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
@@ -53,6 +55,18 @@ async def test_a_miss(directory):
     for size in (0, 9, len(content) - 11):
         file.write_bytes(content[:size])
         assert (await cache.take(point(12))).gone is None
+
+
+async def test_a_failed_backup_leaves_the_deletions_for_the_next_attempt():
+    cache = await filled(1000)
+    (await cache.take(point(12))).index.audit.time_ns = 1
+    again = await cache.take(point(12))
+    assert (again.gone, again.index.audit) == (Ranges.of([2, 4, 11]), Audit())
+
+
+def test_an_index_of_release_1_3_0_has_had_no_audit():
+    (index := MessageIndex()).load(iter([struct.pack("=QQ", 7, 1), b"", b""]))
+    assert (index.start, index.limit, index.audit) == (7, 1, Audit())
 
 
 async def test_entries_beyond_the_memory_limit_go_to_disk(directory):

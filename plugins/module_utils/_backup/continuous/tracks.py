@@ -20,6 +20,7 @@ from ..._repository.local.stream_directory import directory_of
 from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.writer import PreviousBackups
 from ..order import Count
+from ..tail.audit import AUDIT_EVERY
 from ..tail.cache import CONTINUOUS_MEMORY, DeletionCache
 
 #: Consumers acknowledge messages without changing their stream. They are asked for after so many seconds.
@@ -57,7 +58,10 @@ class Track:
         """Whether nothing has changed since the newest backup, as far as the list of streams shows it."""
         if self.manifest is None or self.seen != (info.created, info.config, info.state):
             return False
-        return not info.state.consumer_count or now - self.looked < CONSUMERS_EVERY
+        if info.state.consumer_count:
+            return now - self.looked < CONSUMERS_EVERY
+        # With gaps, the same counts can stand for other messages.
+        return not info.state.num_deleted or now - self.looked < AUDIT_EVERY
 
     def is_rewritten(self, info: StreamInfo) -> bool:
         """Whether the stream was created again or has got messages back since its newest backup, as by a merge."""

@@ -4,8 +4,8 @@
 
 """Caches the deleted sequences and the message index of a recovery point for the next incremental backup.
 
-The repository cannot supply them, because a backup host may have no key for its data. Nothing depends on the cache:
-after a miss, the next recovery point lists all deleted sequences, and the stream may be scanned.
+An object store cannot supply them, because a backup host may have no key for its data. After a miss, the next recovery
+point lists all deleted sequences, and the stream may be scanned.
 """
 
 from __future__ import annotations
@@ -77,17 +77,20 @@ class DeletionCache:
         """The entry of a backup; an empty one after a miss. The caller may change it."""
         name, last = name_of(manifest), manifest.state.last_seq
         entry = self._entries.pop(manifest.stream, Entry())
-        if entry.name == name:
-            return entry
         if entry.previous == name and entry.gone is not None and entry.delta is not None:
             # What is missing here lies before the stream's first message by now.
             gone = entry.gone.without(entry.delta)
             await in_thread(lambda _stop: entry.index.retain(last.__ge__))
-            return Entry(name, gone, entry.index, file=entry.file)
-        return await in_thread(lambda _stop: _load(name))
+            entry = Entry(name, gone, entry.index, file=entry.file)
+        if entry.name != name:
+            return await in_thread(lambda _stop: _load(name))
+        # If the caller fails, the next attempt still has to notice messages that have returned.
+        self._entries[manifest.stream] = Entry(name, entry.gone, file=entry.file)
+        return entry
 
     async def put(self, stream: str, entry: Entry) -> None:
         """Keep the entry of a new recovery point."""
+        self._entries.pop(stream, None)
         used = sum(one.size for one in self._entries.values())
         if self._memory and (not used or used + entry.size <= self._memory):
             self._entries[stream] = entry
@@ -109,6 +112,7 @@ def _save(entry: Entry) -> None:
     checksum = zlib.crc32(entry.name.encode())
     try:
         evict(directory, _NAME, _DISK - entry.size, _AGE)
+        remove_file(path)  # the audit of an unchanged stream renews its entry
         with create_file(path) as file:
             for part in parts:
                 checksum = zlib.crc32(part, checksum)
@@ -128,7 +132,7 @@ def _load(name: str) -> Entry:
             ancestor = next(parts).decode()
             entry = Entry(name, Ranges.of_ends(array("Q", next(parts)), array("Q", next(parts))), file=name)
             entry.index.load(parts)
-        if _NAME.fullmatch(ancestor):  # a later recovery point is committed now
+        if ancestor != name and _NAME.fullmatch(ancestor):  # a later recovery point is committed now
             remove_file(os.path.join(directory, ancestor))
     except (OSError, ValueError, struct.error):
         return Entry()

@@ -9,8 +9,10 @@ It holds no subjects, only their hashes. It may lack messages, and may still hav
 
 from __future__ import annotations
 
+import dataclasses
 import hashlib
 import itertools
+import json
 import struct
 import typing as t
 from array import array
@@ -18,6 +20,7 @@ from array import array
 from ..._snapshot.ranges import HIGHEST
 from ..._snapshot.removal import time_to_live
 from ..._snapshot.v2.reader import Message
+from .audit import Audit
 
 #: A message takes 16 bytes, or 32 with a time to live. Further messages are not indexed.
 MOST_ENTRIES = 4_000_000
@@ -33,10 +36,13 @@ def keys_of(messages: t.Iterable[Message]) -> list[bytes]:
 
 
 class MessageIndex:
-    """`start`: earlier messages were not indexed yet. `limit`: the stream's `max_msgs_per_subject` at the last use."""
+    """`start`: earlier messages were not indexed yet. `limit`: the stream's `max_msgs_per_subject` at the last use.
+
+    `audit`: the rest of what a tracker keeps between two backups.
+    """
 
     def __init__(self) -> None:
-        self.limit = 0
+        self.limit, self.audit = 0, Audit()
         self.clear()
 
     def clear(self) -> None:
@@ -104,13 +110,15 @@ class MessageIndex:
 
     def dump(self) -> t.Iterator[bytes]:
         """Its content, for this machine only."""
-        yield _HEAD.pack(self.start, self.limit)
+        yield _HEAD.pack(self.start, self.limit) + json.dumps(dataclasses.astuple(self.audit)).encode()
         for part in (self._expiries, self._expiring, *self._shards):
             yield bytes(part)
 
     def load(self, parts: t.Iterator[bytes]) -> None:
         """Read what `dump` returned."""
-        self.start, self.limit = _HEAD.unpack(next(parts))
+        head = next(parts)
+        self.start, self.limit = _HEAD.unpack_from(head)
+        self.audit = Audit(*json.loads(head[_HEAD.size :] or "[]"))  # release 1.3.0 had no audits
         self._expiries, self._expiring = array("Q", next(parts)), array("Q", next(parts))
         self._shards = list(map(bytearray, parts))
         self._count()

@@ -19,6 +19,7 @@ from ..._nats.model import ConsumerInfo, Listing, StreamInfo, is_queue
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import COARSE_NS
 from ..._snapshot.v2.reader import Message
+from .audit import Audit
 from .index import MessageIndex
 from .model import Before, ContinuityError, DeniedError, Head, InexactError, Limits, Sink, TailError
 from .pool import ReaderPool
@@ -80,7 +81,8 @@ async def read_tail(
                 if listed and await _read_listed(js, listed, before, intake, reader):
                     head = listed
                 else:
-                    head = await _read(js, info, _Tail(before, intake, reader), tracker, consumers, limits)
+                    tail = _Tail(before, intake, reader, resumed=parked is not None)
+                    head = await _read(js, info, tail, tracker, consumers, limits)
                 stays = pool is not None and isinstance(reader, PushReader) and await pool.park(reader, intake, head)
                 return head
             except UnusableError:
@@ -122,9 +124,10 @@ def _tracked(
     js: JetStream, info: StreamInfo, before: Before, limits: Limits, index: MessageIndex | None, sink: Sink
 ) -> tuple[Tracker | None, Sink]:
     """A tracker if the stream needs one, and a sink that also feeds it."""
-    if not is_aged(info, limits):
+    if not is_aged(info.state, limits):
         if index:
             index.clear()  # it would miss these messages
+            index.audit = Audit()
         return None, sink
     tracker = Tracker(js, info, before, limits, index)
 
@@ -142,6 +145,13 @@ class _Tail:
     before: Before
     intake: Intake
     reader: Reader
+    resumed: bool
+
+    @property
+    def is_unbroken(self) -> bool:
+        # Only its first consumer is lasting.
+        is_same = self.resumed and isinstance(self.reader, PushReader) and self.reader.lasting
+        return is_same and self.position > self.before.last
 
     @property
     def position(self) -> int:
@@ -177,7 +187,7 @@ def _readers(
         return
     keeps = info.config.get("retention", "limits") == "limits"
     # A tracker must see values before they are overwritten. And the server counts a bucket's keys for each batch.
-    short = info.state.last_seq - before.last <= _SHORT and not is_aged(info, limits)
+    short = info.state.last_seq - before.last <= _SHORT and not is_aged(info.state, limits)
     batches = info.config.get("allow_direct") and js.line.batched_gets and room >= _ADDED
     if batches and (short or not keeps):
         yield BatchReader(js, info, intake)

@@ -9,6 +9,8 @@ as large as the server's message count, it is the stream. A deletion counts for 
 before the request, or if an earlier message implies it. Predictions only choose which messages to request.
 
 The reverse is a proof too: the messages that a complete scan finds after the response are a subset of the stream.
+
+The first proof assumes that the deletions of earlier backups still hold. An audit does without them. See README.md.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from ..._base.threads import in_thread
 from ..._base.times import SECOND, ZERO, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError
-from ..._nats.model import StreamInfo, is_queue
+from ..._nats.model import StreamInfo, StreamState, is_queue
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.removal import SUBJECT, Rules
 from ..._snapshot.v2.reader import Message
@@ -34,6 +36,8 @@ from .scan import LONG_LIST, Gaps, Meanwhile, allows_consumer, list_size, listed
 
 # Deleted sequences that are listed each time: always, for each message, and at most.
 _FEW, _TIMES, _MANY = 10_000, 10, 300_000
+# Incremental backups from one audit to the next, unless their share of its cost would exceed `_MANY`.
+_AUDITED = 10
 # A server disconnects a client for which 64 MiB are pending.
 _LONGEST_LIST = 48 << 20
 # The cost of a scanned and of a requested message, in listed sequences. No scan may cost more than the third.
@@ -65,9 +69,21 @@ _MOST_RECENT = 20_000
 _long_lists: weakref.WeakKeyDictionary[JetStream, asyncio.Lock] = weakref.WeakKeyDictionary()
 
 
-def is_aged(info: StreamInfo, limits: Limits) -> bool:
+def is_aged(state: StreamState, limits: Limits) -> bool:
     """Whether a stream needs a tracker."""
-    return info.state.num_deleted > min(_FEW + _TIMES * info.state.messages, _MANY, limits.gone)
+    return state.num_deleted > min(_FEW + _TIMES * state.messages, _MANY, limits.gone)
+
+
+def needs_index(rules: Rules) -> bool:
+    """Whether an index can predict deletions."""
+    return bool(rules.max_msgs_per_subject or rules.rollups or rules.ttl)
+
+
+def can_list(js: JetStream, info: StreamInfo, limits: Limits, earlier: int = 0) -> bool:
+    """Whether the server may be asked for its deleted sequences. `earlier`: the long lists that this backup has had."""
+    # If a long list has cost the connection, the server's `max_pending` is too low for another one.
+    longest = LONG_LIST if js.connection.losses or js.linked or earlier >= _PASSES else _LONGEST_LIST
+    return info.state.num_deleted <= limits.gone and list_size(info) <= longest
 
 
 class Tail(t.Protocol):
@@ -76,6 +92,10 @@ class Tail(t.Protocol):
     @property
     def position(self) -> int:
         """It has seen or skipped all sequences up to here."""
+
+    @property
+    def is_unbroken(self) -> bool:
+        """Whether the consumer of the previous backup has delivered the new messages. It would not survive a merge."""
 
     async def follow(self, info: StreamInfo) -> None:
         """Read up to this state, if possible."""
@@ -127,8 +147,11 @@ class Tracker:
         self._committed = (before.gone or Ranges()).between(self._first, before.last)
         self._consumes = allows_consumer(js, info)
         self._small = self._cost(info.state.messages) <= _CHEAP
-        self._deleted = _Deleted(Ranges() if self._small else self._committed)
-        self._indexes = bool(rules.max_msgs_per_subject or rules.rollups or rules.ttl)
+        # Whether `_deleted` has sequences that only earlier backups have seen deleted.
+        self._assumes = bool(self._committed) and not self._small
+        self._deleted = _Deleted(self._committed if self._assumes else Ranges())
+        self._indexes = needs_index(rules)
+        index.audit.backups += 1
         if not self._indexes or index.limit != rules.max_msgs_per_subject or index.entries >= MOST_ENTRIES:
             index.clear()
         index.start, index.limit = min(index.start, before.last + 1), rules.max_msgs_per_subject
@@ -137,6 +160,8 @@ class Tracker:
         # The subjects of new messages that were not looked up yet, each with the sequence of its last rollup.
         self._written: dict[bytes, int] = {}
         self._scans = self._lists = self._spent = self._scanned_from = 0
+        # Whether a count has shown deletions that no prediction found.
+        self._unpredicted = False
 
     @property
     def _first(self) -> int:
@@ -173,6 +198,42 @@ class Tracker:
     async def moment(self, tail: Tail, meanwhile: Meanwhile) -> tuple[StreamInfo, Ranges]:
         """Return the stream and what is deleted in it. `meanwhile`: for `listed_moment`. Raises TailError."""
         await self._compact()
+        audit = self._index.audit
+        await self._prove(tail, meanwhile)
+        if self._unpredicted and self._may_be_purged():
+            audit.note_purge(self._info)
+        if self._assumes and self._is_audit_due(tail):
+            if self._can_list() and self._info.state.num_deleted <= self._cost(self._info.state.messages):
+                await self._list(tail, meanwhile)
+            else:
+                self._forget()
+                self._scans = self._spent = 0
+                await self._prove(tail, meanwhile)
+        if not self._assumes:
+            audit.renew(self._js, self._info)
+        return self._info, self._deleted.ranges().between(self._first, self._info.last_seq)
+
+    def _may_be_purged(self) -> bool:
+        """For a backup whose predictions did not suffice. Those of a queue often fail, and the first one has none."""
+        was, now = self._before.state, self._info.state
+        has_other_counts = (was.messages, was.num_subjects) != (now.messages, now.num_subjects)
+        return not is_queue(self._info.config) and (self._before.gone is not None or has_other_counts)
+
+    def _is_audit_due(self, tail: Tail) -> bool:
+        audit, state = self._index.audit, self._info.state
+        if audit.is_outdated(self._js, self._info):
+            return True
+        if tail.is_unbroken:
+            return False
+        cost = min(self._cost(state.messages), state.num_deleted if self._can_list() else _MOST_COST)
+        return audit.backups >= max(_AUDITED, cost // _MANY) or (
+            audit.follows_purge(self._info) and cost <= Limits.gone
+        )
+
+    def _forget(self) -> None:
+        self._deleted, self._assumes, self._scanned_from = _Deleted(Ranges()), False, 0
+
+    async def _prove(self, tail: Tail, meanwhile: Meanwhile) -> None:
         try:
             proven = await self._search(tail)
         except PermissionDeniedError:
@@ -181,7 +242,6 @@ class Tracker:
             proven = False
         if not proven:
             await self._list(tail, meanwhile)
-        return self._info, self._deleted.ranges().between(self._first, self._info.last_seq)
 
     async def _search(self, tail: Tail) -> bool:
         """Returns false if the server's list is the cheaper way, or the only one."""
@@ -195,11 +255,12 @@ class Tracker:
             surplus, waited = self._surplus(), waited + 1
             deficits = deficits + 1 if surplus + late < 0 else 0
             if deficits == _DEFICITS:
-                self._deleted, self._scanned_from = _Deleted(Ranges()), 0  # a deleted message has reappeared
+                self._forget()  # a deleted message has reappeared
                 continue
             racing = surplus <= 0 or found or (is_queue(self._info.config) and waited == 1)
             if racing and waited < (_PATIENCE if time.monotonic() - since < _PATIENCE_SECONDS else _DEFICITS + 2):
                 continue
+            self._unpredicted |= surplus > 0
             lost += time.monotonic() - since if racing else 0
             if lost > (0 if self._can_list() and not self._small else _RACE_SECONDS):
                 break
@@ -347,11 +408,7 @@ class Tracker:
         return True
 
     def _can_list(self) -> bool:
-        # If a long list has cost the connection, the server's `max_pending` is too low for another one.
-        longest = (
-            LONG_LIST if self._js.connection.losses or self._js.linked or self._lists >= _PASSES else _LONGEST_LIST
-        )
-        return self._info.state.num_deleted <= self._limits.gone and list_size(self._info) <= longest
+        return can_list(self._js, self._info, self._limits, self._lists)
 
     async def _list(self, tail: Tail, meanwhile: Meanwhile) -> None:
         if not self._can_list():
@@ -359,7 +416,7 @@ class Tracker:
                 self._info.name,
                 "the stream has too many interior deletes to list, and changes too fast or is too large to scan.",
             )
-        self._deleted = _Deleted(Ranges())  # frees memory
+        self._forget()  # frees memory
         if list_size(self._info) > LONG_LIST:
             self._lists += 1
             # An open consumer receives the values that are overwritten while the list is parsed.
