@@ -49,15 +49,16 @@ async def judge_live(
     consumers: t.Iterable[ConsumerInfo] | None = None,
     known: Kind | None = None,
     path: str = "",
-    thorough: bool = True,
-    reads_keys: bool = False,
+    always: t.Collection[Question] = (Question.END,),
+    for_purges: bool = True,
 ) -> Verdict:
     """Compare a live stream, or the backup that was just taken of it, with an earlier `backup`.
 
     `records`: the stream's merge log. `consumers`: the live ones. `known`: as in `Evidence`. `path`: the directory of
     `backup`, if it may be read.
-    Without `thorough`, a stream whose counts look right costs no request. An incremental backup checks it anyway.
-    Without `reads_keys`, the backup of a bucket is read only if there are signs of a loss or a restore.
+
+    It asks the server if there are signs of a restore or a loss; without `for_purges`, a purge is no such sign.
+    Otherwise it only does so for the questions in `always`.
     """
     before, state = state_of(backup), state_of(now)
     if consumers is not None:
@@ -65,10 +66,10 @@ async def judge_live(
     restores = restores_since(before, merge_log.backup_id(backup), logged_merges(session, state, records))
     evidence = Evidence(state.read_ns, restores, known, kept_running=served_backup(session.js, backup))
     verdict = judge(before, state, evidence)
-    is_unusual = is_urgent(verdict, evidence) or verdict.replaced
-    stored = Stored.at(before, path) if path and (is_unusual or reads_keys) else None
-    needs_keys = stored and Question.KEYS in verdict.wants and is_worth_reading(before, urgent=False)
-    if not (verdict.wants and (thorough or is_unusual or needs_keys)):
+    has_signs = verdict.replaced or (is_urgent(verdict, evidence) if for_purges else verdict.protects)
+    stored = Stored.at(before, path) if path and (has_signs or Question.KEYS in always) else None
+    can_read = stored is not None and is_worth_reading(before, urgent=False)
+    if not any(has_signs or (one in always and (can_read or one is not Question.KEYS)) for one in verdict.wants):
         return verdict
     with contextlib.suppress(NatsError):  # a backup that is taken must still be committed
         return judge(before, state, await session.run(lambda js: with_answers(js, before, state, evidence, stored)))

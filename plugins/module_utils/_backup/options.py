@@ -73,6 +73,11 @@ class BackupOptions:
     #: Its cache of deleted sequences.
     deletions: DeletionCache | None = None
 
+    @property
+    def is_interval(self) -> bool:
+        """Whether these are the options for one interval of a continuous backup."""
+        return self.deletions is not None
+
 
 def check_sizes(js: JetStream, options: BackupOptions) -> None:
     """Refuse a chunk_size or window_size that the server cannot handle. Raises OptionsError."""

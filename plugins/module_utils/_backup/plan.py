@@ -37,7 +37,7 @@ from .._repository.local.vanished import purge_note
 from .._repository.manifest import Manifest
 from .._repository.writer import PreviousBackups
 from .._snapshot.states import time_ns
-from .._snapshot.verdict import Kind
+from .._snapshot.verdict import Kind, Question
 from .continuity import judge_live, logged_merges
 from .options import BackupOptions
 from .preflight import (
@@ -233,10 +233,18 @@ async def _compared(
     # A continuous backup lists the logs only once, and most merges change the creation time.
     records = target.log.read_if_listed() if before.created == info.created else target.log.read_if_possible()
     guards = options.replaces and not options.force
-    # Only a continuous backup has a pool. It cannot read a bucket's backup in each interval.
-    reads = options.pool is None
+    # An incremental backup checks the end by itself, and the run does that for a set after the transfer. Continuous
+    # backups leave purges to the timeline: listing a large bucket takes longer than an interval.
+    always = [*([Question.END] if guards else ()), *(() if options.is_interval else [Question.KEYS])]
     verdict = await judge_live(
-        session, before, info, records, consumers=source.consumers, path=target.path, thorough=guards, reads_keys=reads
+        session,
+        before,
+        info,
+        records,
+        consumers=source.consumers,
+        path=target.path,
+        always=always,
+        for_purges=not options.is_interval,
     )
     if verdict.protects and guards:
         what, has = "was rolled back or recreated", "no longer has"
@@ -248,7 +256,8 @@ async def _compared(
             "it and accept the loss, set force.",
             error="stream_went_back",
         )
-    purged = (purge_note(name, verdict.lost),) if verdict.kind is Kind.PURGED and verdict.is_loss else ()
+    is_purged = verdict.kind is Kind.PURGED and verdict.is_loss and (verdict.may_mask_loss or not options.is_interval)
+    purged = (purge_note(name, verdict),) if is_purged else ()
     source = dataclasses.replace(
         source, merged=verdict.merged, unproven=verdict.kind is Kind.UNKNOWN, notes=(*source.notes, *purged)
     )

@@ -34,13 +34,13 @@ from .._repository.local.sets import (
     set_name,
 )
 from .._repository.local.stream_directory import directory_of
-from .._repository.local.vanished import known_kind, loss_notes, unconfirmed, vanished_streams
+from .._repository.local.vanished import MAY_BE_LOSS, known_kind, loss_notes, unconfirmed, vanished_streams
 from .._repository.manifest import Manifest, load_manifest
 from .._repository.repository import Repository
 from .._repository.results import StreamResult
 from .._repository.writer import SetWriter
 from .._snapshot.states import time_ns, traits_of
-from .._snapshot.verdict import Evidence, Kind, Verdict, judge
+from .._snapshot.verdict import Evidence, Kind, Question, Verdict, judge
 from .._store.place import StoreError
 from .account import AccountBackup, AccountOptions
 from .continuity import judge_live, live_overlap
@@ -53,12 +53,10 @@ _RETIRED_AFTER = 7 * 86400 * SECOND
 
 
 def may_have_lost(result: StreamResult) -> bool:
-    """Whether a stream has to be compared with its previous backup. An incremental backup rules out all but a purge."""
-    return result.status != "unchanged" if result.new_messages is None else _is_purged(result)
-
-
-def _is_purged(result: StreamResult) -> bool:
-    return any(note.kind == "stream_purged" for note in result.warnings)
+    """Whether a stream has to be compared with its previous backup. An incremental backup rules out most losses."""
+    if result.new_messages is None:
+        return result.status != "unchanged"
+    return any(note.cause == MAY_BE_LOSS for note in result.warnings)
 
 
 class SetBackup(AccountBackup):
@@ -67,6 +65,8 @@ class SetBackup(AccountBackup):
     `set`: the name of the new set, or of the newest one if nothing has changed. In check mode it is empty if a new set
     would be added.
     """
+
+    _is_interval = False
 
     def __init__(
         self,
@@ -334,15 +334,13 @@ class SetBackup(AccountBackup):
                 return None
             if now is None:
                 return judge(state_of(manifest), None, Evidence(time_ns(self._moment)))
+            is_purged = saved is not None and any(note.kind == "stream_purged" for note in saved.warnings)
+            always = [*([Question.END] if saved else ()), *([Question.KEYS] if is_purged else ())]
+            # The plan has looked into a purge. Doing that again matters only if it may protect the set.
+            for_purges = is_purged or (known is not None and not self._is_interval)
+            log = logs.merges(stream)
             return await judge_live(
-                self._session,
-                manifest,
-                now,
-                logs.merges(stream),
-                known=known,
-                path=path,
-                thorough=saved is not None,
-                reads_keys=saved is not None and _is_purged(saved),
+                self._session, manifest, now, log, known=known, path=path, always=always, for_purges=for_purges
             )
         return None
 

@@ -165,6 +165,11 @@ class Verdict:
         return self.is_loss and self.kind in (Kind.MISSING, Kind.RECREATED, Kind.ROLLED_BACK)
 
     @property
+    def removed_by(self) -> str:
+        """For a purge, what can have removed the messages. Only the keys of a bucket rule compaction out."""
+        return "purge or compaction" if Question.KEYS in self.wants else "purge or deletion"
+
+    @property
     def protects(self) -> bool:
         """Whether the backup of the earlier state must be kept until somebody restores it or accepts the loss."""
         return self.is_loss and self.kind is not Kind.PURGED

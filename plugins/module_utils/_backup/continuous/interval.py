@@ -49,6 +49,8 @@ _GROUPS = 32
 class Interval(SetBackup):
     """One backup of an account in a row of many. `writer`, `known` and `pool` go from one to the next."""
 
+    _is_interval = True
+
     def __init__(
         self,
         session: Session,

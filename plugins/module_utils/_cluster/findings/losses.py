@@ -325,7 +325,7 @@ def _named_possible(loss: _Loss) -> _Named:
         return _Named("loss_unproven", text)
     if verdict.kind is Kind.PURGED:
         doubt = " A lost disk or a partial restore would look the same." if verdict.may_mask_loss else ""
-        return _Named("stream_purged", f"A purge or deletion has removed {missing}.{doubt}")
+        return _Named("stream_purged", f"A {verdict.removed_by} has removed {missing}.{doubt}")
     lacks = f"up to {missing}" if verdict.lost else "its configuration and consumers"
     return _Named("stream_incomplete", f"The stream was deleted or rolled back. Still missing: {lacks}.")
 

@@ -22,6 +22,8 @@ from .sets import BackupSet
 Verdicts = t.Mapping[tuple[str, str], Verdict]
 # A purge can be deliberate. So one that may be a loss in disguise protects its set only for this long.
 _PURGE_KEPT = 30 * 86400 * SECOND
+#: The cause of a `purge_note` after which the previous set may need protection.
+MAY_BE_LOSS = "may_be_loss"
 _KINDS = {PURGED: Kind.PURGED, UNKNOWN: Kind.UNKNOWN}
 
 
@@ -123,10 +125,12 @@ def vanished_json(vanished: t.Mapping[str, Vanished], advice: t.Mapping[str, str
     ]
 
 
-def purge_note(stream: str, messages: int) -> Note:
+def purge_note(stream: str, verdict: Verdict) -> Note:
     """The warning of the first backup after a purge."""
-    text = f"stream {stream}: a purge or deletion has removed {count(messages, 'message')} of its previous backup."
-    return Note("stream_purged", text, stream=stream, messages=messages)
+    removed = count(verdict.lost, "message")
+    text = f"stream {stream}: a {verdict.removed_by} has removed {removed} of its previous backup."
+    cause = MAY_BE_LOSS if verdict.may_mask_loss else "purged"
+    return Note("stream_purged", text, cause=cause, stream=stream, messages=verdict.lost)
 
 
 def loss_notes(vanished: t.Mapping[str, Vanished]) -> list[Note]:

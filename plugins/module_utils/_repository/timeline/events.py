@@ -280,7 +280,9 @@ class Timeline:
         number = (
             verdict.lost if verdict.replaced else max(verdict.lost, min(went.purged, a.state.messages or went.purged))
         )
-        self._add(Event("purged", a, b, _purge_text(a, b, number, exact=number == went.messages), messages=number))
+        text = _purge_text(a, b, number, exact=number == went.messages)
+        text += " Compaction would look the same." if Question.KEYS in verdict.wants else ""
+        self._add(Event("purged", a, b, text, messages=number))
         self.events[-1].loss = "open" if verdict.is_loss else "gone"
 
     def _add_reconfiguration(self, a: Point, b: Point, earlier: Sighting, lost: int = 0) -> None:

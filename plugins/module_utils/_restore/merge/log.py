@@ -126,7 +126,7 @@ async def note_empty_merge(job: RestoreJob, info: StreamInfo) -> None:
     with contextlib.suppress(OSError, NatsError, StoreError):
         known = Kind.RECREATED if await is_protected(job) else None
         records = await in_thread(lambda _stop: _log(job).read_if_listed())
-        if (await judge_live(job.replaced.session, manifest, info, records, known=known, thorough=False)).is_loss:
+        if (await judge_live(job.replaced.session, manifest, info, records, known=known, always=())).is_loss:
             await _note_complete(job, info)
 
 
