@@ -79,10 +79,16 @@ def of_small_messages() -> Counts:
 
 
 def grown(before: Counts, now: Counts) -> list[str]:
-    """A line for each count that has grown too much."""
-    return [
+    """A line for each operation without recorded counts, and for each count that has grown too much."""
+    unknown = [
+        f"{title}: {RECORDED.name} has no counts. Record them with `make bench-check BENCH_ARGS=--record`."
+        for title in now
+        if title not in before
+    ]
+    return unknown + [
         f"{title}: {value:,} {name}, and {was:,} were recorded"
         for title, counts in now.items()
+        if title in before
         for name, value in counts.items()
         for was in [before[title].get(name, 0)]
         if value > _allowed(name, was)
@@ -93,6 +99,9 @@ def _allowed(name: str, recorded: int) -> float:
     """Counts may grow by a tenth."""
     if name == "KiB allocated":
         return recorded * 1.5 + 4096  # it also depends on Python's version, and on how threads take turns
+    if name == SNAPSHOT_CALLS:
+        # Equal drills differ by about 3,000 calls. One more call for each message would add far more.
+        return recorded * 1.1 + MESSAGES / 10
     # The C library reads files of the machine, such as /etc/passwd.
     return recorded * 1.1 + (50 if name in (READS_AND_WRITES, "KiB transferred") else 0)
 
