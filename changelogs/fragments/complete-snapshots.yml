@@ -8,4 +8,9 @@ bugfixes:
   - A full verification now fails for a backup chain that lacks messages of its incremental backups.
   - Rewriting a V1 snapshot no longer gives a corrupt message a valid checksum.
   - "``jetstream_backup_info`` and the playbooks ``verify`` and ``assess`` now warn of suspect backups."
+  - Retention could delete the last backup of a message that had become corrupt on the server, if the stream was already suspect, if a backup
+    had missed the corruption, or once the server had dropped the message.
+  - A backup no longer crashes after a purge across a corrupt message.
+  - A restore no longer sends a known corrupt V1 record to the server, which could remove later revisions of its key instead.
+  - "``jetstream_kv_restore`` with ``prune`` no longer deletes keys if the backup is missing messages."
   - The next backup of a stream that had changed could forget that its previous backup was suspect.

@@ -308,8 +308,8 @@ vanished:
     others: {description: Backup sets that contain messages from later losses., type: list, elements: str}
     cause:
       description:
-        - Only if the loss is uncertain. V(unknown) means that the stream was recreated or restored, and no message is
-          left that shows which.
+        - V(unknown) means that the stream was recreated or restored, and no message is left that shows which.
+        - V(unreadable) means that the server has dropped messages that were corrupt on its disk.
         - V(purged) means that a purge looks the same. Such a set is protected for 30 days.
       type: str
       version_added: 1.4.0

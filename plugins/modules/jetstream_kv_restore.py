@@ -68,6 +68,7 @@ options:
     description:
       - Whether to delete selected keys that were absent or deleted at the recovery point. Their history is
         preserved.
+      - If the backup is missing messages, no key is deleted, and the module warns with C(backup_suspect).
     type: bool
     default: false
   show_values:
@@ -192,7 +193,7 @@ changes:
     status:
       description:
         - V(restored) or V(deleted) if the key was written. In check mode, V(would_restore) or V(would_delete).
-        - V(kept) means that the key did not exist at the recovery point, and O(prune=false).
+        - V(kept) means that the backup has no value for the key, and it was not pruned.
         - V(conflict) means that another client modified the key during the run. V(failed) means that it could not
           be written.
       type: str

@@ -151,6 +151,9 @@ ci:
   - integration/backup/test_last_good_copy.py
   - integration/backup/test_busy_buckets.py::test_overwritten_keys_are_in_the_backup[2.15.3]
   - integration/backup/test_busy_buckets.py::test_a_user_who_may_only_take_snapshots[2.15.3-1-directory]
+  - integration/backup/test_corrupt_messages.py::test_each_corrupt_message_keeps_its_last_backup[directory]
+  - integration/backup/test_corrupt_messages.py::test_a_purge_across_a_corrupt_message
+  - integration/backup/test_corrupt_messages.py::test_a_key_restore_prunes_nothing_by_a_suspect_backup[2.15.3]
   - integration/backup/test_damaged_chains.py::test_a_chain_that_verifies_restores[gap-2.15.3]
   - integration/backup/test_damaged_chains.py::test_a_chain_that_verifies_restores[gap-2.14.10]
   - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[info-1-directory]

@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import collections
+import contextlib
 import dataclasses
 import functools
 import hashlib
@@ -34,6 +36,7 @@ from .._repository.results import StreamResult
 from .._snapshot.batch import sequences_of
 from .._snapshot.check.file import check_file
 from .._snapshot.check.quick import settle_end
+from .._snapshot.errors import FormatError
 from .._snapshot.ranges import Ranges
 from .._snapshot.reader import open_snapshot
 from .._snapshot.report import SnapshotReport
@@ -47,6 +50,8 @@ from .receive import Received, Receiver, fitted
 _DATA = "data"
 # Bytes of a stream that is checked and written without a thread.
 _SMALL = 64 * 1024
+# Bytes of a stream whose V1 message checksums a quick check also compares.
+_CHECKSUMMED = 256 * 1024
 # To name the missing sequences, the server may list so many deleted ones.
 _MOST_DELETED = 100_000
 # The server reports lost messages only together with the list of deleted ones. A long list is not asked for.
@@ -85,6 +90,7 @@ async def _transfer(
 
     def conclude() -> StreamResult:
         report = counted_if_short(snapshot.config, state, after, early or check(), data)
+        report = with_corrupt_records(report, state, data) if options.verify == "quick" else report
         judgement = judge_completeness(source.info, after, snapshot.config, state, report, data)
         return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes, sources)
 
@@ -301,6 +307,23 @@ def counted_if_short(
     return dataclasses.replace(report, complete=True, messages=messages)
 
 
+def with_corrupt_records(report: SnapshotReport, state: StreamState, data: str) -> SnapshotReport:
+    """The report of a quick check, with the corrupt records of the V1 snapshot `data` where they are worth a search.
+
+    In a small stream that costs little, and retention then keeps the backup with the intact message. Without an index,
+    a restore has to know of them, or the server would drop the rest of their blocks.
+    """
+    if report.format != "V1" or not report.valid or (state.bytes > _CHECKSUMMED and report.state is not None):
+        return report
+    # Judging the structure of the blocks is left to a full verification.
+    with contextlib.suppress(FormatError):
+        snapshot = dataclasses.replace(open_snapshot(data, known=state.bytes), checks=True)
+        collections.deque(snapshot.batches(), 0)
+        corrupt = (one for first, last in snapshot.omitted.sequences for one in range(first, last + 1))
+        return dataclasses.replace(report, damaged=tuple(corrupt))
+    return report
+
+
 def _kept_all(config: Json, state: StreamState, after: StreamInfo) -> bool:
     return suspect.kept_all(config, state, after.state, time_ns(after.server_now()) / 1e9)
 
@@ -325,7 +348,11 @@ def judge_completeness(
     missing = None
     if suspect.missing_count(state, report) and same and (kept or one_leader):
         missing = _missing(state, after, data)
-    suspicion = suspect.find_suspicion(config, state, report, kept=kept, lost=after.get("lost"), missing=missing)
+    # Corruption can make a server's list of deleted sequences contradict its count. Then only the counts are left.
+    is_confused = same and one_leader and missing is None and after.deleted is not None and after.extent == state.extent
+    suspicion = suspect.find_suspicion(
+        config, state, report, kept=kept or is_confused, lost=after.get("lost"), missing=missing
+    )
     return Judgement(after, kept, suspicion)
 
 

@@ -25,7 +25,7 @@ from .._nats.hops import is_far
 from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.compare import keeps_position
-from .._repository.checks.suspect import OVERWRITTEN
+from .._repository.checks.suspect import OVERWRITTEN, reported_loss
 from .._repository.errors import SnapshotError
 from .._repository.local.consumer_states import given_up
 from .._repository.local.directory import BACKUP_JSON, DATA_V2, MANIFEST
@@ -125,13 +125,15 @@ async def take_increment(
         )
         taken = format_time(moment.time_ns, 6)
         await js.servers.wait_for_clusters()
+        # The increment has the new values of the keys that the snapshot lacks.
+        earlier = None if manifest.suspect and manifest.suspect.kind == OVERWRITTEN else manifest.suspect
         about = dataclasses.replace(
             manifest,
             config=config,
             state=state,
             exact=True,
-            # The increment has the new values of the keys that the snapshot lacks.
-            suspect=None if manifest.suspect and manifest.suspect.kind == OVERWRITTEN else manifest.suspect,
+            # Messages that the server has dropped from a corrupt block look like deleted ones.
+            suspect=reported_loss(head.info.config, state.messages, state.get("lost")) or earlier,
             consumers=records,
             server=server_of(js, source),
             started_at=taken,

@@ -26,6 +26,7 @@ from .._repository.checks.compare import advised, state_of
 from .._repository.errors import InvalidBackupError
 from .._repository.local import merge_log
 from .._repository.local.directory import Staging
+from .._repository.local.prune import condition
 from .._repository.local.set_file import Member, SetFile, Timing, Vanished, is_complete, member_of
 from .._repository.local.sets import (
     BackupSet,
@@ -36,6 +37,7 @@ from .._repository.local.sets import (
 from .._repository.local.stream_directory import directory_of
 from .._repository.local.vanished import MAY_BE_LOSS, known_kind, loss_notes, unconfirmed, vanished_streams
 from .._repository.manifest import Manifest, load_manifest
+from .._repository.prune import UNVERIFIED, before_suspects
 from .._repository.repository import Repository
 from .._repository.results import StreamResult
 from .._repository.writer import SetWriter
@@ -279,6 +281,7 @@ class SetBackup(AccountBackup):
         listed = {info.name: info for info in listing.items if info.name in existing}
         by_name, noted = {one.stream: one for one in results}, unconfirmed(previous)
         logs = merge_log.MergeLogs(self._repository.merge_logs.records)  # a restore can have ended during this run
+        intact = self._before_corruption(results)
         slots, verdicts = asyncio.Semaphore(AT_ONCE), dict[tuple[str, str], Verdict]()
 
         async def compare(name: str) -> None:
@@ -292,6 +295,7 @@ class SetBackup(AccountBackup):
             is_new = previous and name in kept and not (gone and previous.name in gone.sets)
             if previous and is_new and (gone or result is None or may_have_lost(result)):
                 sets[previous.name] = None
+            sets.update({one: Kind.PURGED for one in intact.get(name, ()) if one not in known})
             for one, kind in sets.items():
                 # For a mirror or a sealed stream, the only repair is to replace what it had since the loss.
                 if now and kind is None and not traits_of(now.config).mergeable and self._is_recovered(name, known):
@@ -304,13 +308,26 @@ class SetBackup(AccountBackup):
 
         await asyncio.gather(*map(compare, sorted({*kept, *noted} - (existing - listed.keys()))))
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
-        self._vanished = vanished_streams(self._writer.sets(), previous, existing, given_up, verdicts)
+        self._vanished = vanished_streams(self._writer.sets(), previous, existing, given_up, verdicts, intact)
         self.advice = {
             name: advised(listed[name].state, listed[name].config, several=bool(one.others))
             for name, one in self.vanished.items()
             if name in listed
         }
         return loss_notes(self.vanished)
+
+    def _before_corruption(self, results: t.Sequence[StreamResult]) -> dict[str, list[str]]:
+        """The sets that retention keeps for corrupt streams whose new backup is not suspect, which would end that.
+
+        The messages may have been restored. But a server also stops counting them when it rebuilds its index.
+        """
+        previous, found = self._previous, dict[str, list[str]]()
+        clean = {one.stream for one in results if one.changed and one.manifest and not one.manifest.suspect}
+        suspects = [name for name, one in self._before().items() if one.suspect and name in clean]
+        if names := [name for name in suspects if previous and condition(previous, name).corruption]:
+            for one, name, reason in before_suspects([s for s in self._writer.sets() if s.whole], names, condition):
+                found.setdefault(name, []).extend([] if reason == UNVERIFIED else [one.name])
+        return found
 
     def _is_recovered(self, stream: str, sets: t.Iterable[str]) -> bool:
         return any((stream, one) in self._recovered for one in sets)

@@ -357,9 +357,9 @@ class JetStream:
         request, sent = {"deleted_details": True} if deleted else None, time.monotonic_ns()
         info = StreamInfo.parse(await self.call(f"STREAM.INFO.{name}", request, what=f"stream {name}"), sent)
         self._created[name] = info.created
-        return (
-            dataclasses.replace(info, state=info.state.replace(deleted=info.state.deleted or [])) if deleted else info
-        )
+        # After a purge across a corrupt message, a server can list a sequence twice.
+        once = list(dict.fromkeys(info.state.deleted or ()))
+        return dataclasses.replace(info, state=info.state.replace(deleted=once)) if deleted else info
 
     async def find_stream(self, name: str) -> StreamInfo | None:
         """Return one stream, or `None` if it does not exist."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import json
+import operator
 import re
 import typing as t
 from array import array
@@ -61,7 +62,8 @@ async def list_deleted(
     rest = b"".join((data[: found.start()], data[found.end() :])) if found else bytes(data)
     pieces = _PIECE.finditer(data, *found.span(1)) if found else ()
     deleted = itertools.chain.from_iterable(json.loads(b"[%b]" % one[0].strip(b",")) for one in pieces)
-    return StreamInfo.parse(read_answer(rest, what, whole, shape_of(subject))), deleted
+    once = map(operator.itemgetter(0), itertools.groupby(deleted))  # as in `JetStream.stream_info`
+    return StreamInfo.parse(read_answer(rest, what, whole, shape_of(subject))), once
 
 
 async def _long_response(js: JetStream, subject: str) -> bytes | memoryview:

@@ -224,26 +224,61 @@ def _substitutes(
     return found
 
 
+class Condition(t.NamedTuple):
+    """Of one backup. `corruption`: as from `suspect.corruption`. `proven`: a full verification found it intact."""
+
+    suspect: bool
+    corruption: t.Hashable = None
+    proven: bool = False
+
+
+#: Gets a set, and the name of a stream that has a backup in it.
+Examine = t.Callable[[BackupSet, str], Condition]
+NOT_SUSPECT = "newest backup of {} that is not suspect"
+LESS_CORRUPT = "last backup of {} before more of its messages became corrupt"
+UNVERIFIED = "may have messages of {} that a later, unverified backup lacks"
+
+
+def _as_listed(one: BackupSet, stream: str) -> Condition:
+    return Condition(one.streams[stream].suspect)
+
+
+def before_suspects(
+    sets: t.Sequence[BackupSet], streams: t.Iterable[str], examine: Examine
+) -> t.Iterator[tuple[BackupSet, str, str]]:
+    """The backups with messages that the newest backup of these streams lacks because it is suspect.
+
+    Each comes as its set, its stream and the pattern of its reason. A backup can miss that a message is corrupt. So
+    the search for one ends only at a backup that a full verification has proven intact.
+    """
+    wanted, later, corrupt, unproven = set(streams), dict[str, Condition](), set[str](), set[str]()
+    for one in reversed(sets):
+        for name in sorted(name for name in wanted if name in one.streams and one.streams[name].digest):
+            own = examine(one, name)
+            if name in later and not own.suspect:
+                yield one, name, UNVERIFIED if name in unproven else NOT_SUSPECT
+            elif name in later and later[name].corruption not in (None, own.corruption):
+                yield one, name, LESS_CORRUPT
+            later[name] = own
+            corrupt.update([name] if own.corruption else [])
+            (unproven.discard if own.suspect else unproven.add)(name)
+            if not own.suspect and (own.proven or name not in corrupt):
+                wanted.remove(name)
+
+
 def needed_by_streams(
-    sets: t.Sequence[BackupSet],
-    asked: t.Sequence[BackupSet] = (),
-    found_suspect: t.Callable[[BackupSet, str], bool] = lambda _one, _stream: False,
+    sets: t.Sequence[BackupSet], asked: t.Sequence[BackupSet] = (), examine: Examine = _as_listed
 ) -> dict[str, str]:
     """The sets with messages that the newest of these finished `sets` lacks, or may lack, each with the reason.
 
     It takes the names of streams, so the runs that add sets to a store record its result for the prune.
-    `asked`: only these sets matter. `found_suspect`: whether a later check has made a backup suspect.
+    `asked`: only these sets matter.
     """
     wanted = {name for one in asked or sets for name, member in one.streams.items() if member.digest}
-    doubted: set[str] = set()
-    found: dict[str, str] = {}
-    for one in reversed(sets):
-        own = {name for name in wanted if name in one.streams and one.streams[name].digest}
-        good = {name for name in own if not (one.streams[name].suspect or found_suspect(one, name))}
-        if last := sorted(good & doubted):
-            found[one.name] = f"newest backup of {listing(last, 5)} that is not suspect"
-        wanted -= good
-        doubted |= own - good
+    reasons: dict[tuple[str, str], list[str]] = {}
+    for one, stream, reason in before_suspects(sets, wanted, examine):
+        reasons.setdefault((one.name, reason), []).append(stream)
+    found = {name: reason.format(listing(streams, 5)) for (name, reason), streams in reasons.items()}
     last_of: dict[str, list[str]] = {}
     for stream, gone in sorted(unconfirmed(sets[-1] if sets else None).items()):
         for name in gone.sets:

@@ -110,9 +110,11 @@ def _index_version(backup: Backup) -> int:
 
 
 def _would_lose_block(backup: Backup) -> bool:
-    """Whether the snapshot has a corrupt record, and no current index. A server then drops the rest of its block."""
-    rebuilds = not backup.exact or (backup.manifest is not None and bool(backup.manifest.merged))
-    found = with_known_corruption(backup).suspicion if rebuilds and not backup.derived else None
+    """Whether the snapshot has a corrupt record, which costs a server intact messages too.
+
+    An index rebuild drops the rest of its block, and a per-subject limit removes later messages in its place.
+    """
+    found = None if backup.derived else with_known_corruption(backup).suspicion
     return found is not None and found.kind == "damaged"
 
 
@@ -163,7 +165,7 @@ class Part:
                         cause=one.id,
                         stream=result.stream,
                     )
-                    for one in differences(whole, self.archive)
+                    for one in differences(whole, self.archive, rewritten.state)
                     if one.severity != ERROR
                 ),
                 *notes_on_moment(result.stream, lies),
@@ -245,7 +247,10 @@ def _rewritten_from(
 
     backup, options = job.backup, job.options
     try:
-        snapshot = require_readable(backup, open_messages(backup, data, options.selection.until_ns, stop))
+        snapshot = open_messages(backup, data, options.selection.until_ns, stop)
+        # Without an index, the server would bring back the same deleted messages.
+        if snapshot.knows_deleted or not (options.selection.everything and _would_lose_block(backup)):
+            require_readable(backup, snapshot)
         snapshot = whole_snapshot(snapshot, backup, stop)
         snapshot = options.edit(snapshot) if options.edit else snapshot
         selection = selection_in(snapshot, options.selection)

@@ -17,7 +17,7 @@ from .codec.highway import key_of
 from .codec.s2 import Path, Stop, frames_of
 from .data import MOST_CONFIG, Allowance, Metadata, allowance, size_of, too_large
 from .errors import FormatError
-from .ranges import Ranges
+from .ranges import HIGHEST, Ranges
 from .v1.blocks import Block, block_number, only_messages, read_blocks, without_index
 from .v1.checksums import CHECKSUM_COST, damaged
 from .v1.index import IndexReader, StreamIndex, decode_early
@@ -154,8 +154,9 @@ class Snapshot:
                 wrong = []  # that is no flipped bit: the server has used another key
             if self.index is not None:
                 batch = self.index.of(block.number).live(batch, self.index.first_seq)
-            elif self.tombstones:
-                batch = batch.where(one not in self.tombstones for one in batch.sequences)
+            else:
+                batch = batch.between(self.state.first_seq, HIGHEST)
+                batch = batch.where(one not in self.tombstones for one in batch.sequences) if self.tombstones else batch
             if wrong:
                 corrupt = sequences_of((batch.among(Ranges.of(wrong)),))
                 self.omitted.set(self.omitted.sequences.joined(corrupt))

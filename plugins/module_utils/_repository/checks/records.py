@@ -241,6 +241,22 @@ def why_suspect(backup: Backup, checked: FullCheck | None = None) -> str:
     return f"a full verification at {checked.time[:16]}Z found missing or damaged messages"
 
 
+def checks_all_records(backup: Backup, engine: str | None) -> bool:
+    """Whether a full check with this engine finds every corrupt message. Plain Python skips most V1 checksums."""
+    if backup.format != "V1" or engine == "numba":
+        return True
+    from ..._snapshot.check.engine import MOST_HASHED  # noqa: PLC0415  many runs read only manifests
+
+    # Message blocks also hold deleted records, which the size of the stream leaves out.
+    return max(backup.known_bytes, backup.size) <= MOST_HASHED // 2
+
+
+def is_proven_intact(backup: Backup, checked: FullCheck | None) -> bool:
+    """Whether a full check has shown that no message of the backup is corrupt or missing."""
+    passed = checked is not None and checked.valid and checks_all_records(backup, checked.engine)
+    return passed and not why_suspect(backup, checked)
+
+
 def suspect_warning(backup: Backup, checked: FullCheck | None) -> Note | None:
     """The warning of a run that lists or verifies a suspect backup."""
     if found := suspicion_of(backup, checked):

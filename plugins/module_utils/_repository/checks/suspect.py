@@ -27,6 +27,7 @@ SUSPECT = "suspect"
 DAMAGE = (SUSPECT, "v1_checksum")
 #: The kind of suspicion that is no damage on the server.
 OVERWRITTEN = "overwritten"
+_CORRUPTION = ("missing", "damaged", "lost")
 #: Servers cannot keep sequences from here on: they use the two highest bits for themselves.
 UNKEEPABLE = 1 << 62
 # How many missing sequences a sentence names.
@@ -128,6 +129,16 @@ class Suspicion:
         return cls(str(body["kind"]), int(body["count"]), int(body["of"]), tuple(str(one) for one in body["sequences"]))
 
 
+def corruption(found: Suspicion | None) -> tuple[str, int, tuple[str, ...]] | None:
+    """The messages that a server has lost to corruption. Backups with an equal value lack the same ones."""
+    return (found.kind, found.count, found.sequences) if found and found.kind in _CORRUPTION else None
+
+
+def may_lack_more(earlier: Suspicion | None, later: Suspicion | None) -> bool:
+    """Whether a later backup of a stream may lack messages that an earlier one has."""
+    return later is not None and (earlier is None or corruption(later) not in (None, corruption(earlier)))
+
+
 def kept_all(config: Json, before: StreamState, after: StreamState, now: float | None = None) -> bool:
     """Whether the counts prove that no message went away between the states `before` and `after`.
 
@@ -186,11 +197,16 @@ def find_suspicion(
         return Suspicion("missing", fewer, messages)
     if report.damaged:
         return Suspicion("damaged", len(report.damaged), messages, as_ranges(report.damaged))
-    if lost and int(config.get("num_replicas") or 1) == 1:
-        # With replicas, the server has got the messages back from the others, and still reports the loss.
-        gone = [int(sequence) for sequence in lost.get("msgs") or ()]
-        return Suspicion("lost", len(gone), messages, as_ranges(gone))
-    return None
+    return reported_loss(config, messages, lost)
+
+
+def reported_loss(config: Json, messages: int, lost: Json | None) -> Suspicion | None:
+    """The suspicion about a stream of so many `messages` whose state has this value of `lost`."""
+    # With replicas, the server has got the messages back from the others, and still reports the loss.
+    if not lost or int(config.get("num_replicas") or 1) > 1:
+        return None
+    gone = [int(sequence) for sequence in lost.get("msgs") or ()]
+    return Suspicion("lost", len(gone), messages, as_ranges(gone))
 
 
 def with_suspicion(problems: t.Sequence[Problem], found: Suspicion | None) -> list[Problem]:

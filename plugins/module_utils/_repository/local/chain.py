@@ -19,7 +19,7 @@ from ..._snapshot.errors import FormatError
 from ..._snapshot.report import ERROR, WARNING
 from ..checks.backup import Backup
 from ..checks.files import read_backup_json
-from ..checks.records import last_check, why_suspect
+from ..checks.records import checks_all_records, is_proven_intact, last_check
 from ..checks.suspect import Suspicion
 from ..manifest import ConsumerRecord, Manifest, SourceRecord, tails_of, up_to
 from .directory import BASE_JSON, TAILS
@@ -40,20 +40,28 @@ def chained(backup: Backup) -> bool:
 
 def open_messages(backup: Backup, data: str, until_ns: int | None = None, stop: Stop | None = None) -> Snapshot:
     """As `open_backup`, also for a backup without increments."""
-    from ..._snapshot.reader import open_snapshot  # noqa: PLC0415  few runs need it, and it loads slowly
 
     if chained(backup):
         return open_backup(backup, data, until_ns, stop)
+    return open_base(backup, data, stop)
+
+
+def open_base(backup: Backup, data: str, stop: Stop | None = None) -> Snapshot:
+    """Open the snapshot of a backup without its increments. It returns no corrupt message."""
+    from ..._snapshot.reader import open_snapshot  # noqa: PLC0415  as in open_backup
+
     snapshot = open_snapshot(data, stop, backup.known_bytes)
+    if not snapshot.knows_deleted and backup.suspicion:
+        snapshot = dataclasses.replace(snapshot, state=backup.state)  # it still shows where the stream begins and ends
     return dataclasses.replace(snapshot, checks=snapshot.format == "V1" and not _checksums_proven(backup))
 
 
 def _checksums_proven(backup: Backup) -> bool:
     """Whether a full check has found no record with a wrong checksum, so that nobody has to compute them again."""
     if backup.level == "full" and backup.report is not None:
-        return not backup.report.damaged
+        return checks_all_records(backup, backup.report.engine) and not backup.report.damaged
     with contextlib.suppress(UnreadableError):
-        return (checked := last_check(backup)) is not None and checked.valid and not why_suspect(backup, checked)
+        return is_proven_intact(backup, last_check(backup))
     return False
 
 

@@ -9,9 +9,10 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
+from ..._nats.model import StreamState
 from ..._snapshot.check.consistency import rebuilt_problems
 from ..._snapshot.errors import FormatError
-from ..._snapshot.report import ERROR, Problem
+from ..._snapshot.report import ERROR, WARNING, Problem
 from ..checks.backup import Backup
 from ..errors import InvalidBackupError, RestoreError
 from .open_data import lasting_path, open_data
@@ -32,8 +33,14 @@ def reading_data(backup: Backup) -> t.Iterator[str]:
         ) from exc
 
 
-def differences(backup: Backup, snapshot: Snapshot) -> list[Problem]:
-    """What the quick check could not compare, because the snapshot's index is older than its messages."""
+def differences(backup: Backup, snapshot: Snapshot, written: StreamState | None = None) -> list[Problem]:
+    """What the quick check could not compare, because the snapshot's index is older than its messages, or missing.
+
+    `written`: the state of a new snapshot with its messages.
+    """
+    if not snapshot.knows_deleted and written and written.messages + snapshot.omitted.count > backup.state.messages:
+        message = f"without an index, the message count is {written.messages} instead of {backup.state.messages}"
+        return [Problem("v1_count_high", "state.messages", message, WARNING)]
     return rebuilt_problems(snapshot.state, backup.config, backup.state) if snapshot.rebuilt else []
 
 

@@ -20,8 +20,9 @@ from ..._base.shapes import stamped
 from ..._base.times import now
 from .. import formats
 from ..checks.backup import inspect, survey
-from ..checks.records import known_damage, last_check, last_drill, why_suspect
-from ..prune import DAMAGED_PIN, Facts, Pin, Retention, needed_by_streams
+from ..checks.records import is_proven_intact, known_damage, last_check, last_drill, suspicion_of, why_suspect
+from ..checks.suspect import corruption
+from ..prune import DAMAGED_PIN, Condition, Facts, Pin, Retention, needed_by_streams
 from .damage import lost_streams
 from .directory import DRILLED, Staging, os_errors
 from .held import needed_sets
@@ -74,7 +75,7 @@ def facts_of(sets: t.Sequence[BackupSet], *, damage: bool = True) -> Facts:
         damaged=damaged_sets(finished) if damage else {},
         verified=verified,
         drilled=drilled,
-        needed=lambda asked: needed_by_streams(finished, asked, suspect),
+        needed=lambda asked: needed_by_streams(finished, asked, condition),
         locked=lambda one: "in use by another run" if is_held(one.path) else "",
     )
 
@@ -97,10 +98,12 @@ def damaged_sets(finished: t.Sequence[BackupSet]) -> dict[str, list[str]]:
 # Says which sets have suspect backups, and which passed full checks and drills. Retention keeps proven sets.
 
 
-def suspect(one: BackupSet, stream: str) -> bool:
-    """Whether the backup of a stream may lack messages that the stream should have."""
+def condition(one: BackupSet, stream: str) -> Condition:
+    """What the manifest and the last full check say about the backup of a stream."""
     backup = inspect(os.path.join(one.path, stream), "none")
-    return bool(why_suspect(backup, last_check(backup)))
+    checked = last_check(backup)
+    is_suspect = one.streams[stream].suspect or bool(why_suspect(backup, checked))
+    return Condition(is_suspect, corruption(suspicion_of(backup, checked)), is_proven_intact(backup, checked))
 
 
 def verified(one: BackupSet) -> bool:

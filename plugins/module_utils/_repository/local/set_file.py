@@ -32,7 +32,7 @@ NOT_BACKED_UP = "not backed up"
 #: The same for why a continuous backup carries a backup over. They begin the reason.
 GONE, WENT_BACK = "the stream no longer exists", "the stream was rolled back or recreated"
 #: The causes of `Vanished`. They are stored beside the entries, in which earlier releases reject other fields.
-UNKNOWN, PURGED = "unknown", "purged"
+UNKNOWN, PURGED, UNREADABLE = "unknown", "purged", "unreadable"
 _FATES = {GONE: GONE, WENT_BACK: WENT_BACK, "it is gone": GONE, "it went back": WENT_BACK}
 
 
@@ -69,6 +69,7 @@ class Vanished:
     `set`: the last set with them; `since`: when a run first noticed it; `given_up`: when a person confirmed the
     loss, empty until then. `exists`: the account has a stream of that name. `others`: sets with messages that this
     stream lost after `since`. `cause`: empty for a certain loss, `UNKNOWN` or `PURGED` if it only may be one.
+    `UNREADABLE`: the server has dropped corrupt messages.
     """
 
     set: str

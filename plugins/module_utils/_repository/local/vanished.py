@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
+import types
 import typing as t
 
 from ..._base.notes import Note
@@ -15,7 +16,7 @@ from ..._base.times import SECOND, format_time, now, parse_ns
 from ..._nats.model import Json
 from ..._snapshot.verdict import Kind, Verdict
 from ..selection import Selector
-from .set_file import PURGED, UNKNOWN, Vanished
+from .set_file import PURGED, UNKNOWN, UNREADABLE, Vanished
 from .sets import BackupSet
 
 #: Verdicts by stream and set.
@@ -24,7 +25,7 @@ Verdicts = t.Mapping[tuple[str, str], Verdict]
 _PURGE_KEPT = 30 * 86400 * SECOND
 #: The cause of a `purge_note` after which the previous set may need protection.
 MAY_BE_LOSS = "may_be_loss"
-_KINDS = {PURGED: Kind.PURGED, UNKNOWN: Kind.UNKNOWN}
+_KINDS = {PURGED: Kind.PURGED, UNKNOWN: Kind.UNKNOWN, UNREADABLE: Kind.PURGED}
 
 
 def known_kind(gone: Vanished) -> Kind:
@@ -38,11 +39,13 @@ def vanished_streams(
     live: t.Container[str],
     given_up: t.Sequence[str],
     verdicts: Verdicts,
+    intact: t.Mapping[str, t.Sequence[str]] = types.MappingProxyType({}),
 ) -> dict[str, Vanished]:
     """The vanished streams to note in the next set, after the set `previous`.
 
     `live`: the account's streams. `given_up`: globs of losses that a person accepts. `verdicts`: a set without one
-    stays as it is, except that the last backup of a missing stream is protected.
+    stays as it is, except that the last backup of a missing stream is protected. `intact`: for the streams that are
+    no longer suspect, the sets with the messages that were corrupt.
     """
     if previous is None or previous.about is None:
         return {}
@@ -69,6 +72,8 @@ def vanished_streams(
                 gone = dataclasses.replace(gone, others=tuple({*gone.others, previous.name}), cause=cause)
         elif exists and name in accepted and (gone is None or gone.given_up):
             gone = _accepted_purge(sets, previous, verdict, at, is_named=name in given_up) or gone
+        if sets_lost := [one for one in intact.get(name, ()) if (own := verdicts.get((name, one))) and own.is_loss]:
+            gone = _with_unreadable(gone, sets_lost, at)
         if gone:
             confirmed = gone.given_up or (at if name in accepted else "")
             found[name] = dataclasses.replace(
@@ -77,10 +82,20 @@ def vanished_streams(
     return found
 
 
+def _with_unreadable(gone: Vanished | None, sets: t.Sequence[str], at: str) -> Vanished:
+    """The entry with these sets added. The cause of an open loss stays, unless its protection would expire."""
+    entry = gone if gone and not gone.given_up else Vanished(min(sets), at, cause=UNREADABLE)
+    first, *others = sorted({*entry.sets, *sets})
+    cause = UNREADABLE if entry.cause == PURGED else entry.cause
+    return dataclasses.replace(entry, set=first, others=tuple(others), cause=cause)
+
+
 def _ends(gone: Vanished, verdict: Verdict | None, at: str) -> bool:
     """Whether a verdict ends the protection of a set."""
     if verdict is None or verdict.protects:
         return False
+    if gone.cause == UNREADABLE:
+        return not verdict.is_loss
     return not (gone.cause == PURGED and verdict.is_loss and parse_ns(at) < parse_ns(gone.since) + _PURGE_KEPT)
 
 
@@ -148,6 +163,9 @@ def _loss_note(name: str, gone: Vanished) -> Note:
         end = moment(format_time(parse_ns(gone.since) + _PURGE_KEPT))
         text = f"stream {name} was purged, or came back with part of its data. The messages are {kept} {end}, unless "
         return Note("stream_purged", text + ending, cause="set_kept", stream=name)
+    if gone.cause == UNREADABLE:
+        text = f"stream {name} has lost messages that were corrupt on the server's disk. They are {kept} {ending}"
+        return Note("stream_went_back", text, cause="set_kept", stream=name)
     if gone.cause == UNKNOWN:
         text = f"stream {name} was recreated or restored, and nothing shows which. Its earlier messages are {kept} "
         return Note("stream_went_back", text + ending, cause="unproven", stream=name)

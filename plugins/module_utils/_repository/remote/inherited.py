@@ -23,6 +23,7 @@ from ..._store.place import StoreError, ignoring
 from ..._store.store import Store
 from ..checks.compare import advised, state_of
 from ..checks.evidence import FindOverlap, Stored, restores_since
+from ..checks.suspect import corruption, may_lack_more
 from ..errors import BackupError, InvalidBackupError
 from ..local import merge_log
 from ..local.set_file import Vanished
@@ -129,7 +130,8 @@ class Heir:
             asked = [one for stream, one in before.items() if stream in known or not known]
             recorded = known or self._recorded_losses(store, account, name)
             lost = self._compare(Labels(store, account), name, asked, newest, find_overlap, recorded)
-            suspect = (one for one in before.keys() & newest.keys() if newest[one].suspect and not before[one].suspect)
+            both = before.keys() & newest.keys()
+            suspect = (one for one in both if may_lack_more(before[one].suspect, newest[one].suspect))
             lost += [one for one in suspect if not (one in lost or self.confirmed(one))]
         # A suspect backup has a warning of its own.
         for stream in (one for one in lost if not (one in newest and newest[one].suspect)):
@@ -159,7 +161,9 @@ class Heir:
             lacks = not self.confirmed(stream) and (stream, name) not in self.recovered
             if lacks and (new := newest.get(stream)):
                 known = Kind.RECREATED if stream in recorded or label in labels else None
-                lacks = _lacks(old, new, logs.merges(stream), known, find_overlap)
+                # The label outlasts the suspicion, which ends when the server stops counting its corrupt messages.
+                is_corrupt = corruption(new.suspect) not in (None, corruption(old.suspect))
+                lacks = is_corrupt or _lacks(old, new, logs.merges(stream), known, find_overlap)
             elif lacks:
                 at = max((time_ns(one.finished_at) for one in newest.values()), default=0)
                 lacks = judge(state_of(old), None, Evidence(at)).protects

@@ -19,6 +19,7 @@ from ..._store.age import recipients_of
 from ..._store.place import LOST, StoreError
 from ..._store.versions import Locks
 from ..checks.evidence import FindOverlap
+from ..checks.suspect import may_lack_more
 from ..content import Content, Reader, in_memory, stream_contents
 from ..errors import BackupError, InvalidBackupError
 from ..local.set_file import SetFile, content_of
@@ -428,6 +429,9 @@ class StoreWriter(SetWriter):
         """The older sets that have messages which the new one lacks, or may lack."""
         before = [self._sets[self._last.name]] if self._last else []
         needed = set(needed_by_streams([*before, BackupSet("", "", about)]))
+        old, new = self.previous.manifests, self._batch.backups
+        if self._last and any(may_lack_more(old[name].suspect, new[name][0].suspect) for name in old.keys() & new):
+            needed.add(self._last.name)
         if self._closed:
             needed.add(self._closed[0])
         if self._last and self.previous.for_old_keys - self._batch.backups.keys():

@@ -17,12 +17,11 @@ from ..._base.times import time_text
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.checks.reader import RepositoryReader
 from ..._repository.errors import InvalidBackupError
-from ..._repository.local.chain import chained, open_backup, without_later_damage
+from ..._repository.local.chain import chained, open_backup, open_base, without_later_damage
 from ..._repository.local.merge_log import backup_id
 from ..._repository.local.messages import reading_data
 from ..._repository.local.sets import in_ns, is_set_name
 from ..._snapshot.batch import Batch, messages_of
-from ..._snapshot.reader import open_snapshot
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
 from ..._snapshot.v2.scanner import batch_of
@@ -41,7 +40,7 @@ class Revisions:
         """Read a checked backup. Raises BackupError."""
         self.backups += 1
         with reading_data(backup) as data:
-            batches = open_snapshot(data, stop, backup.known_bytes).batches(stop)
+            batches = open_base(backup, data, stop).batches(stop)
             if chained(backup):
                 increments = open_backup(backup, data, self._selection.until_ns, stop).new_batches(stop)
                 batches = itertools.chain(batches, increments)

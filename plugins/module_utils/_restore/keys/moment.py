@@ -18,11 +18,11 @@ from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo
 from ..._nats.search import around
 from ..._repository.checks.backup import Backup
-from ..._repository.local.chain import chained, lies_between, omissions, open_backup, open_messages
+from ..._repository.local.chain import chained, lies_between, omissions, open_backup, open_base
 from ..._repository.local.messages import reading_data, require_readable
 from ..._snapshot.batch import Batch
 from ..._snapshot.ranges import HIGHEST
-from ..._snapshot.reader import Snapshot, open_snapshot
+from ..._snapshot.reader import Snapshot
 from ..._snapshot.removal import Rules
 from ..._snapshot.v2.reader import Message
 from .live import read_matching, read_messages
@@ -62,13 +62,14 @@ class _Gap:
 class Moment:
     """Fills `revisions`. `time_ns`: the moment, or None for the end of the backup. Read the backup first.
 
-    `exact`: every write up to the moment is known. `covered`: the backup reaches the moment.
+    `exact`: every write up to the moment is known. `covered`: the backup reaches the moment. `complete`: the backup
+    lacks no message. Otherwise a key that looks absent or deleted can have had a value.
     """
 
     def __init__(self, revisions: Revisions, time_ns: int | None) -> None:
         self._revisions, self.time_ns = revisions, time_ns
-        self.exact = self.covered = True
-        #: About backups that lack messages. Their keys look absent.
+        self.exact = self.covered = self.complete = True
+        #: About suspect backups.
         self.notes: list[Note] = []
         self._since = ""
         self._last_seq = self._last_ns = 0
@@ -88,12 +89,15 @@ class Moment:
             snapshot = read(backup, data, stop)
         if suspicion := backup.suspected(omissions(backup, snapshot)).suspicion:
             self.notes.append(suspicion.sentence(backup.stream))
+            self.complete = False
 
     def _read_full(self, backup: Backup, data: str, stop: Stop) -> Snapshot:
-        snapshot = require_readable(backup, open_messages(backup, data, stop=stop))
+        snapshot = require_readable(backup, open_base(backup, data, stop))
         self._since = backup.manifest.started_at if backup.manifest else format_ns(backup.newest)
         self._last_seq, self._last_ns = backup.up_to, backup.newest
-        self._take_all(snapshot.batches(stop), Rules.of(backup.config))
+        found = self._take_all(snapshot.batches(stop), Rules.of(backup.config), backup.state.last_seq)
+        # The `nats` CLI and releases before 1.4.0 do not record that keys were overwritten during a snapshot.
+        self.complete = found >= backup.state.messages
         self.exact = self.covered = self.time_ns is None
         return snapshot
 
@@ -118,11 +122,15 @@ class Moment:
     def _chosen(self, batch: Batch) -> t.Iterator[Message]:
         return self._revisions.selection.of(batch).messages()
 
-    def _take_all(self, batches: t.Iterable[Batch], rules: Rules) -> None:
+    def _take_all(self, batches: t.Iterable[Batch], rules: Rules, end: int = HIGHEST) -> int:
+        """Returns the number of messages up to the sequence `end`."""
+        found = 0
         for batch in batches:
+            found += len(batch.between(0, end))
             for message in self._chosen(batch):
                 self._revisions.then(message, rules)
             self._last_seq, self._last_ns = max(self._last_seq, batch.last), max(self._last_ns, *batch.times)
+        return found
 
     def _witness(self, message: Message, rules: Rules) -> None:
         if self.covered or self.time_ns is None:
@@ -135,7 +143,7 @@ class Moment:
         """Read the first backup after the moment, without its increments. Raises BackupError."""
         gap, rules = _Gap(self._last_seq, self._last_ns, self.time_ns or 0), Rules.of(backup.config)
         with reading_data(backup) as data:
-            for batch in require_readable(backup, open_snapshot(data, stop, backup.known_bytes)).batches(stop):
+            for batch in require_readable(backup, open_base(backup, data, stop)).batches(stop):
                 gap.see_all(batch)
                 for message in self._chosen(batch):
                     self._witness(message, rules)

@@ -41,7 +41,7 @@ class Status(str, enum.Enum):
     RESTORED = "restored"
     DELETED = "deleted"
     UNCHANGED = "unchanged"
-    #: It did not exist at the moment, and stays.
+    #: The backup has no value for it, and it stays.
     KEPT = "kept"
     #: Somebody has changed it since the run began.
     CONFLICT = "conflict"

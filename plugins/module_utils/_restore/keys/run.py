@@ -70,6 +70,7 @@ class _Plan:
     bytes: int = 0
     renewed: _Some = dataclasses.field(default_factory=_Some)
     lose_ttl: _Some = dataclasses.field(default_factory=_Some)
+    kept: _Some = dataclasses.field(default_factory=_Some)
 
 
 async def look(session: Session, options: KeyOptions) -> StreamInfo:
@@ -138,8 +139,9 @@ class KeyRestore:
             await require_same(js, options.bucket, self._info)
 
     async def _decided(self) -> t.AsyncIterator[tuple[Key, Status]]:
+        prune = self._options.prune and self.moment.complete
         for number, key in enumerate(self._revisions.keys(self._options.moment_ns), 1):
-            yield key, decide(key, self._info.last_seq, prune=self._options.prune)
+            yield key, decide(key, self._info.last_seq, prune=prune)
             if not number % _TURN:
                 await asyncio.sleep(0)
 
@@ -147,6 +149,8 @@ class KeyRestore:
         plan, now_ns = _Plan(), _clock(self._info)
         async for key, status in self._decided():
             plan.keys += 1
+            if status is Status.KEPT:
+                plan.kept.add(key.name)
             if status not in WRITES:
                 continue
             plan.writes += 1
@@ -184,6 +188,15 @@ class KeyRestore:
     def _notes(self, plan: _Plan) -> t.Iterator[Note]:
         about, stream = f"bucket {self._options.bucket}:", self._info.name
         yield from dict.fromkeys(self.moment.notes)
+        if self._options.prune and plan.kept.number:
+            yield Note(
+                "backup_suspect",
+                f"{about} did not prune {count(plan.kept.number, 'key')}: {plan.kept}. The backup is missing messages, "
+                "so it cannot show which keys were absent. Use another backup, or delete the keys with nats kv del.",
+                cause="not_pruned",
+                stream=stream,
+                messages=plan.kept.number,
+            )
         if self._revisions.unmatched:
             yield Note("key_unmatched", f"{about} {self._unmatched()}", stream=stream)
         if not self.moment.exact:
