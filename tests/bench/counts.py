@@ -99,9 +99,6 @@ def _allowed(name: str, recorded: int) -> float:
     """Counts may grow by a tenth."""
     if name == "KiB allocated":
         return recorded * 1.5 + 4096  # it also depends on Python's version, and on how threads take turns
-    if name == SNAPSHOT_CALLS:
-        # Equal drills differ by about 3,000 calls. One more call for each message would add far more.
-        return recorded * 1.1 + MESSAGES / 10
     # The C library reads files of the machine, such as /etc/passwd.
     return recorded * 1.1 + (50 if name in (READS_AND_WRITES, "KiB transferred") else 0)
 
