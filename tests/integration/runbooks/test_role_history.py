@@ -150,7 +150,7 @@ def test_each_entry_of_the_readme_leads_to_the_undo_of_a_purge(make_server, tmp_
     asked = ("--check", "-e", "restore_on_conflict=merge") if verb == "restore" else ()
     shown = books.run(verb, *asked)
     assert (shown.code, oracle.dump(server, "ORDERS")) == (0, new), shown.output
-    plan = "ansible-playbook natsops.jetstream.restore -e restore_on_conflict=merge"
+    plan = "ansible-playbook natsops.jetstream.restore -e @restore.json -e restore_on_conflict=merge"
     command = plan if shown.report["plan"] else shown.report["next"][0]
     assert books.paste(command.removesuffix(" --check")).code == 0
     assert oracle.dump(server, "ORDERS") == old + new
@@ -166,5 +166,5 @@ def test_without_a_server_it_gives_no_all_clear(make_server, tmp_path):
     server.stop()
     shown = books.run("history")
     assert shown.code == 0, shown.output
-    assert "Not checked: losses after" in shown.report["msg"]
-    assert "no open loss" not in shown.report["msg"]
+    assert "Not checked: losses after" in shown.report["sentence"]
+    assert "no open loss" not in shown.report["sentence"]

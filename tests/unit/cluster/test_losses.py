@@ -83,6 +83,15 @@ def test_a_restore_does_not_confirm_a_later_loss() -> None:
     assert words(*find_losses([again], [BACKUP], [PICTURE], accepted=restored)) == ["stream_recreated"]
 
 
+def test_a_restore_does_not_confirm_a_later_loss_that_overwrites_hide():
+    bucket = traits_of({"max_msgs_per_subject": 1})
+    backup = dataclasses.replace(BACKUP, state=now(stream="KV_b", subjects=50, created=SECOND, traits=bucket))
+    times = dict.fromkeys(("created", "first_ts", "last_ts"), 4000 * SECOND)
+    again = now(stream="KV_b", messages=1, subjects=1, first_seq=70, last_seq=70, traits=bucket, **times)
+    restored = [Accepted("APP", "KV_b", 50, until=3000.0)]
+    assert words(*find_losses([again], [backup], [], accepted=restored)) == ["stream_recreated"]
+
+
 @pytest.mark.parametrize(
     ("live", "how"),
     [

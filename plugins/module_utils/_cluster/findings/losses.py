@@ -14,7 +14,7 @@ import typing as t
 
 from ..._base.paths import account_of, is_account_id, is_transient
 from ..._base.text import count, sequences
-from ..._snapshot.states import Key, State, on_conflict_for
+from ..._snapshot.states import CLOCKS_NS, Key, State, on_conflict_for
 from ..._snapshot.verdict import Evidence, Kind, Question, Verdict, judge
 from .. import commands
 from ..accounts import AccountIndex
@@ -270,8 +270,11 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
     if now.last_seq < confirmed.last_seq:
         return False
     # Restored up to there: an older backup also begins with an earlier sequence. But no message there is younger.
-    then = State(*now.key, last_seq=confirmed.last_seq, last_ts=int((confirmed.until or 0) * 1e9))
-    return not judge(then, now).reused
+    until = int((confirmed.until or 0) * 1e9)
+    then = State(*now.key, last_seq=confirmed.last_seq, last_ts=until, seen_ns=until and until + CLOCKS_NS)
+    since = judge(then, now)
+    # A stream that was created again since has also lost the messages up to there.
+    return not since.reused and (since.descends or not confirmed.last_seq)
 
 
 def _possible_losses(

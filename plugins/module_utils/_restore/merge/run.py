@@ -71,7 +71,7 @@ async def plan_as_merge(
     if not plan.sends:
         guards.require_consent(merge, job)
         plan = plan.with_result(*await guards.notes_on_stranded(js, job, merge))
-        if not (job.check or merge.choice.removed):
+        if not (job.check or merge.leaves_out):
             await note_empty_merge(job, info)
         if merge.lost:
             # No message returns. As after every restore, the stream gets the consumers that it lacks.
