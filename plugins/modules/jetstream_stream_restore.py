@@ -126,7 +126,7 @@ status:
     - V(created), V(replaced), V(merged), V(finished), V(unchanged) or V(skipped).
     - Check mode reports changes as V(would_create), V(would_replace), V(would_merge) or V(would_finish).
     - V(finished) means that the stream already existed, and the module finished restoring its consumers or
-      configuration.
+      configuration. A merge also reports it when it records that a suspected loss has left nothing to restore.
   type: str
   returned: success
 reason:

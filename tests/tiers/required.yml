@@ -148,6 +148,9 @@ ci:
   - integration/chaos/test_sample.py::test_faults_that_were_found
   - integration/chaos/test_sample.py::test_every_replica_has_the_messages_when_a_restore_ends
   - integration/findings/test_unloadable.py::test_an_empty_meta_file_loses_nothing
+  - integration/findings/test_one_verdict.py::test_a_loss_is_reported_until_it_is_undone[KV_b-lose_store-hot_key-stream_recreated-True-full]
+  - integration/findings/test_one_verdict.py::test_a_loss_is_reported_until_it_is_undone[S-purge-stream_purged-False-full]
+  - integration/findings/test_one_verdict.py::test_a_loss_is_reported_until_it_is_undone[JOBS-delete-night-part-stream_incomplete-True-full]
   - integration/backup/test_last_good_copy.py
   - integration/backup/test_busy_buckets.py::test_overwritten_keys_are_in_the_backup[2.15.3]
   - integration/backup/test_busy_buckets.py::test_a_user_who_may_only_take_snapshots[2.15.3-1-directory]

@@ -94,6 +94,7 @@ class Restore(t.NamedTuple):
 
     `own`: it read the backup of the earlier state. `complete`: it returned all of that state's messages. `partial`:
     it gave a lost stream only some of them. `previous`: the creation time of the stream that a merge replaced.
+    `obsolete`: how many messages a complete merge left out because they had expired, or later ones replace them.
     """
 
     own: bool
@@ -101,6 +102,7 @@ class Restore(t.NamedTuple):
     partial: bool
     is_merge: bool
     previous: int
+    obsolete: int = 0
 
 
 class Evidence(t.NamedTuple):
@@ -458,9 +460,11 @@ class _Case:
         else:
             # Nothing would end the alarm of a stream that is restored already.
             absent = before.messages - (self._most_left() if self._replaced else 0)
-        if self._replaced and went.cause:
-            return max(0, min(self._retained, absent - (went.messages - went.purged)))
-        return max(0, min(self._retained, absent - went.oldest, absent if self._replaced else went.purged))
+        if not self._replaced:
+            return max(0, min(self._retained, absent - went.oldest, went.purged))
+        ordinary = went.messages - went.purged if went.cause else went.oldest
+        obsolete = max((one.obsolete for one in self._evidence.restores if one.complete), default=0)
+        return max(0, min(self._retained, absent - max(ordinary, obsolete)))
 
     def _purged_keys(self) -> tuple[int, str]:
         """How many keys were purged, and what may hide more.

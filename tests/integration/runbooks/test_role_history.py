@@ -132,6 +132,11 @@ def test_a_job_names_the_workflow(runbooks):
     )
 
 
+def advice(ran):
+    """Check mode writes no report."""
+    return re.findall("^next: (.*)", ran.output, re.MULTILINE)
+
+
 @pytest.mark.parametrize("backs_up", [False, True], ids=["since the backup", "before it"])
 @pytest.mark.parametrize("verb", ["history", "assess", "restore"])
 def test_each_entry_of_the_readme_leads_to_the_undo_of_a_purge(make_server, tmp_path, verb, backs_up):
@@ -151,11 +156,11 @@ def test_each_entry_of_the_readme_leads_to_the_undo_of_a_purge(make_server, tmp_
     shown = books.run(verb, *asked)
     assert (shown.code, oracle.dump(server, "ORDERS")) == (0, new), shown.output
     plan = "ansible-playbook natsops.jetstream.restore -e @restore.json -e restore_on_conflict=merge"
-    command = plan if shown.report["plan"] else shown.report["next"][0]
+    command = plan if "restore: planned" in shown.output else advice(shown)[0]
     assert books.paste(command.removesuffix(" --check")).code == 0
     assert oracle.dump(server, "ORDERS") == old + new
     again = books.run(verb, *asked)
-    assert (again.report["next"], again.report["plan"]) == ([], []), again.output
+    assert (advice(again), "restore: planned" in again.output) == ([], False), again.output
 
 
 def test_without_a_server_it_gives_no_all_clear(make_server, tmp_path):

@@ -109,3 +109,17 @@ def test_older_messages_have_appeared(overlap, kind):
     before = backup()
     now = later(before, messages=140, last_seq=140, first_ts=60 * S, created=900 * S)
     assert judge(before, now, Evidence(overlap=overlap)).kind is kind
+
+
+def test_the_gaps_that_a_merge_leaves_on_purpose_are_no_purge():
+    """A recreated sourcing stream has copied the last 10 messages again."""
+    before, merge = backup(), COMPLETE._replace(is_merge=True, obsolete=10)
+    now = later(before, messages=100, last_seq=110, created=950 * S)
+
+    def lost(left):
+        overlap = Overlap(90, 190 * S, 101, 910 * S, Counts(left, 1, 0))
+        return judge(
+            before, dataclasses.replace(now, messages=left + 10), Evidence(restores=[merge], overlap=overlap)
+        ).lost
+
+    assert (lost(90), lost(87)) == (0, 3)

@@ -43,6 +43,7 @@ def restores_since(before: State, backup: str, merges: Merges) -> list[Restore]:
             partial=own and one.recreated and not one.complete_until,
             is_merge=not one.plain,
             previous=one.previous,
+            obsolete=one.obsolete,
         )
         for one in merges
         if one.at > before.seen_ns

@@ -55,10 +55,11 @@ _RECORD = s.record(
     },
     only=True,
 )
-# Release 1.2.0 rejects other fields in a record, so these are in a parallel list.
+# Earlier releases reject other fields in a record, so later ones are in parallel lists.
 _STREAM = ("created", "started")
 _LOG = s.record(
-    {"merges": s.listed(_RECORD)}, {"streams": s.listed(s.record(dict.fromkeys(_STREAM, s.count), only=True))}
+    {"merges": s.listed(_RECORD)},
+    {"streams": s.listed(s.record(dict.fromkeys(_STREAM, s.count), only=True)), "obsolete": s.listed(s.count)},
 )
 
 
@@ -87,6 +88,8 @@ class MergeRecord:
     #: The creation time that the resulting stream reported, and when the run began. Release 1.2.0 wrote neither.
     created: int = dataclasses.field(default=0, compare=False)
     started: int = dataclasses.field(default=0, compare=False)
+    #: As in `Restore`.
+    obsolete: int = dataclasses.field(default=0, compare=False)
 
     def produced(self, created: int) -> bool:
         """Whether the stream with this creation time is its result, and not a namesake in another cluster.
@@ -220,9 +223,14 @@ def parse(content: bytes, path: str) -> list[MergeRecord]:
     """The records in the content of the log `path`. Raises BackupError."""
     try:
         log = formats.read_note(content, _LOG, path) if content else {"merges": []}
+        streams = itertools.chain(log.get("streams", ()), itertools.repeat({}))
+        counts = itertools.chain(log.get("obsolete", ()), itertools.repeat(0))
         return [
-            MergeRecord(**{**one, **stream, **{name: Ranges.load(base64.b64decode(one[name])) for name in _RANGES}})
-            for one, stream in zip(log["merges"], itertools.chain(log.get("streams", ()), itertools.repeat({})))
+            MergeRecord(
+                **{**one, **stream, **{name: Ranges.load(base64.b64decode(one[name])) for name in _RANGES}},
+                obsolete=obsolete,
+            )
+            for one, stream, obsolete in zip(log["merges"], streams, counts)
         ]
     except ValueError as exc:
         raise InvalidBackupError(
@@ -238,7 +246,10 @@ def extended(before: Merges, records: t.Iterable[MergeRecord]) -> bytes:
         {**vars(one), **{name: base64.b64encode(getattr(one, name).dump()).decode() for name in _RANGES}}
         for one in after
     ]
-    log = {"merges": merges, "streams": [{name: one.pop(name) for name in _STREAM} for one in merges]}
+    log: dict[str, object] = {"merges": merges}
+    log["streams"] = [{name: one.pop(name) for name in _STREAM} for one in merges]
+    if any(obsolete := [one.pop("obsolete") for one in merges]):
+        log["obsolete"] = obsolete
     return b"" if after == before else json.dumps(s.stamped(log), indent=1).encode() + b"\n"
 
 

@@ -66,6 +66,11 @@ class Choice:
     #: How many would be gone by now even without the loss.
     expired: int = 0
 
+    @property
+    def obsolete(self) -> int:
+        """How many messages stay out because they have expired, or later ones replace them."""
+        return self.expired + self.replaced + self.removed.get("max_msgs_per_subject", 0)
+
     def narrowed(self, later: Choice) -> Choice:
         """This choice after another one among its returning messages."""
         removed = collections.Counter(self.removed) + collections.Counter(later.removed)

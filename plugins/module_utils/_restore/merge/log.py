@@ -24,6 +24,7 @@ from ..._nats.errors import NatsError
 from ..._nats.model import StreamInfo, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import state_of
+from ..._repository.checks.evidence import restores_since
 from ..._repository.local import merge_log, safety
 from ..._repository.local.merge_log import MergeRecord, Merges
 from ..._repository.local.set_file import Vanished
@@ -118,16 +119,27 @@ async def note_restore(job: RestoreJob) -> None:
             await _note_complete(job, info)
 
 
-async def note_empty_merge(job: RestoreJob, info: StreamInfo) -> None:
-    """Record that the stream `info` lacks nothing of the backup, if the next backup or check would doubt that."""
-    manifest = job.backup.manifest
+async def note_empty_merge(job: RestoreJob, info: StreamInfo, obsolete: int) -> bool:
+    """Record that the stream `info` lacks nothing of the backup, if the next backup or check would doubt that.
+
+    Returns whether it has added a record, or would in check mode.
+    """
+    manifest, session = job.backup.manifest, job.replaced.session
     if not (manifest and _is_complete(job) and job.name == job.backup.stream):
-        return
+        return False
     with contextlib.suppress(OSError, NatsError, StoreError):
-        known = Kind.RECREATED if await is_protected(job) else None
         records = await in_thread(lambda _stop: _log(job).read_if_listed())
-        if (await judge_live(job.replaced.session, manifest, info, records, known=known, always=())).is_loss:
-            await _note_complete(job, info)
+        logged = restores_since(state_of(manifest), id_of(job.backup), logged_merges(session, state_of(info), records))
+        if any(one.complete and one.obsolete >= obsolete for one in logged):
+            return False
+        known = Kind.RECREATED if await is_protected(job) else None
+        verdict = await judge_live(session, manifest, info, records, known=known, always=())
+        # Only a repository keeps reporting a purge.
+        if verdict.protects or (verdict.is_loss and obsolete and repository_of(job)):
+            if not job.check:
+                await _note_complete(job, info, obsolete)
+            return True
+    return False
 
 
 def _is_complete(job: RestoreJob) -> bool:
@@ -135,9 +147,9 @@ def _is_complete(job: RestoreJob) -> bool:
     return job.options.selection.everything and job.options.places_sources
 
 
-async def _note_complete(job: RestoreJob, info: StreamInfo) -> None:
+async def _note_complete(job: RestoreJob, info: StreamInfo, obsolete: int = 0) -> None:
     record = _of_restore(job, info)
-    await _add(job, [dataclasses.replace(record, complete_until=record.at)])
+    await _add(job, [dataclasses.replace(record, complete_until=record.at, obsolete=obsolete)])
 
 
 async def note_partial_restore(job: RestoreJob, info: StreamInfo) -> list[Note]:

@@ -161,6 +161,7 @@ class MergePlan:
             returned=self.returning.moved(-stored.shift),
             redelivered=redelivered.moved(-stored.shift),
             complete_until=(time_ns(stored.snapshot.state.last_ts) or stored.backup.newest) if complete else 0,
+            obsolete=self.choice.obsolete,
         )
 
     async def with_live(self, live: Live) -> MergePlan:

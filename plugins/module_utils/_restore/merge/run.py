@@ -71,9 +71,10 @@ async def plan_as_merge(
     if not plan.sends:
         guards.require_consent(merge, job)
         plan = plan.with_result(*await guards.notes_on_stranded(js, job, merge))
-        if not (job.check or merge.leaves_out):
-            await note_empty_merge(job, info)
-        if merge.lost:
+        is_noted = not merge.leaves_out and await note_empty_merge(job, info, merge.choice.obsolete)
+        if is_noted and not merge.lost:
+            plan = plan.with_result(reason="no message has to return; recording that closes the reported loss")
+        if merge.lost or is_noted:
             # No message returns. As after every restore, the stream gets the consumers that it lacks.
             plan = dataclasses.replace(plan.with_result(status="would_finish"), action=Action.FINISH, status="finished")
     plan = dataclasses.replace(plan, result=result.with_merge_plan(plan.result, merge))

@@ -553,6 +553,8 @@ def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[S
                 effect += f", {text.count(len(backup['consumers']), 'consumer')}"
             if one["status"] == "would_merge":
                 effect = _merge_effect(one["merge"], done=False)
+            elif one.get("merge") and one.get("reason"):
+                effect = one["reason"]
             elif lost:
                 effect += f"; deletes {text.count(lost.get('messages', 0), 'live message')}"
             kept = one.get("safety_backup") or {}
