@@ -44,7 +44,7 @@ def claim(report: Report, label: str) -> str:
     """LOSS, UNSURE or CLEAR."""
     found, details = codes(report, label), report["details"]
     is_open = any(one["open_loss"] and one["object"] == label for one in details.get("timeline") or ())
-    if found & _ALARMS or is_open or plans(report, label):
+    if found & _ALARMS or (is_open and "loss_unproven" not in found) or plans(report, label):
         return LOSS
     if found & _DOUBTS or label in (details.get("unproven") or ()) or has_failed(report):
         return UNSURE

@@ -101,6 +101,9 @@ def _with_live(event: Event, live: Live) -> Event:
     """Close a loss that the live stream no longer shows. Only a backup can tell that of a changed configuration."""
     findings = live["findings"].get(event["stream"], ())
     is_open = live["failure"] or any(one["id"] in open_losses.LOSSES or one["severity"] == CRITICAL for one in findings)
+    # A backup set also lacks a stream that its server cannot load.
+    if event["event"] == "deleted" and any(one["id"] == comparison.UNLOADABLE for one in findings):
+        is_open = False
     if event["loss"] != "open" or is_open or event["event"] in ("reconfigured", "consumer_deleted"):
         return event
     return {**event, "loss": "closed"}
@@ -115,6 +118,13 @@ def _later_losses(live: Live, events: t.Iterable[Event]) -> list[Finding]:
 
     found = ((stream, one) for stream, own in live["findings"].items() for one in own)
     return [one for stream, one in found if one["id"] in open_losses.LOSSES and (stream not in listed or is_later(one))]
+
+
+def _doubts(live: Live) -> t.Iterator[Finding]:
+    """The findings about streams of which no loss is proven or ruled out."""
+    for findings in live["findings"].values():
+        losses = [one for one in findings if one["id"] in open_losses.LOSSES]
+        yield from losses if all(one["id"] == "loss_unproven" for one in losses) else ()
 
 
 def _later_row(one: Finding) -> Json:
@@ -198,6 +208,10 @@ def conclude(facts: Facts) -> Draft:
         "done",
         _summary(notable, len(read), labels, is_partial=bool(unseen or faults)),
     )
+    if doubts := [one for own in live.values() for one in _doubts(own)]:
+        report["warnings"] = [*report["warnings"], *map(verdict.as_warning, doubts)]
+        names = listing(dict.fromkeys(one["objects"][0] for one in doubts), 4)
+        report["sentence"] += f" Cannot tell whether messages are really missing from {names}."
     report["sentence"] += open_losses.describe_unproven(unproven)
     ends = [each["newest"] for name in unseen for each in read[name]["recovery_windows"]]
     unchecked = [verdict.because(f"losses after {moment(min(ends))}", next(iter(unseen.values())))] if ends else []

@@ -55,6 +55,7 @@ class Facts(RestoreFacts, total=False):
     #: The losses from before the newest set, and why that is unknown for some accounts.
     earlier_losses: list[Finding]
     unsearched: list[str]
+    unloadable: list[Finding]
     #: Why an earlier loss cannot be ruled out, by stream.
     unproven: dict[str, str]
 
@@ -92,10 +93,16 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
 def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts) -> None:
     """Find the messages that the newest set cannot return, because it was taken after their loss."""
     compare = open_losses.comparer(ask, own)
-    facts.update({"earlier_losses": [], "unsearched": [], "unproven": {}})
+    facts.update({"earlier_losses": [], "unsearched": [], "unproven": {}, "unloadable": []})
     for source in (one["source"] for one in facts.get("previews", ())):
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
-        found = compare(f"{own['repository']}/{account_directory_name(source['account'])}", login)
+        path = f"{own['repository']}/{account_directory_name(source['account'])}"
+        found = compare(path, login)
+        if login and own["system"] and any(one["id"] == "stream_lost" for one in found.get("findings") or ()):
+            # Only the system account sees a stream that its server cannot load.
+            seen = compare(path, own["system"], own["accounts"]).get("findings") or ()
+            facts["unloadable"] += [one for one in seen if one["id"] == comparison.UNLOADABLE]
+        unloadable = [one["objects"] for one in facts["unloadable"]]
         if has_failed(found):
             facts["unsearched"].append(verdict.because(f"earlier losses of {source['into']}", sentence_of(found)))
         for account in (found.get("account_ids") or {}).values():
@@ -106,6 +113,7 @@ def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts) -> None:
                 for findings in open_losses.of_streams(found, account, own).values()
                 for one in findings
                 if one.get("recovery_point") or one.get("backup", "").split("/")[-2:-1] not in ([], [source["set"]])
+                if one["objects"] not in unloadable
             ]
 
 
@@ -122,7 +130,7 @@ def _with_earlier_losses(report: Draft, facts: Facts) -> Draft:
         verdict.append(report, text)
         report["warnings"] = [*report["warnings"], *map(verdict.as_warning, losses)]
         report["next"] = [*report.get("next", ()), *(f"{one} --check" for one in comparison.restores_for(losses))]
-    return verdict.close(report, unchecked=facts.get("unsearched", ()))
+    return verdict.close(report, facts.get("unloadable", ()), unchecked=facts.get("unsearched", ()))
 
 
 def _identify(ask: Ask, own: Variables, facts: Facts) -> None:

@@ -281,6 +281,11 @@ def test_the_runbooks(scene, alone):
         assert "natsops.jetstream.restore" not in assessed.output
         assert not (books.reports / "latest-picture.json").exists()
 
+        for verb, *words in [("history",), ("restore", "--check", "-e", "restore_on_conflict=merge")]:
+            shown = books.run(verb, *words)
+            assert LABEL in shown.output
+            assert "next: ansible-playbook natsops.jetstream.restore" not in shown.output, shown.output
+
         for verb, variables in {
             "restore": {"restore_account": "APP", "restore_set": last_good.name, "restore_streams": ["ORDERS"]},
             "cluster_loss": {

@@ -129,8 +129,9 @@ def restored_with_a_damaged_record(make_server, tmp_path):
 
 
 def test_a_damaged_v1_record_does_not_take_its_neighbours_along(make_server, tmp_path):
-    _result, before, after = restored_with_a_damaged_record(make_server, tmp_path)
-    assert [one for one in after if one.seq != 3] == [*before[:2], *before[3:8]]
+    result, before, after = restored_with_a_damaged_record(make_server, tmp_path)
+    assert after == [*before[:2], *before[3:8]]
+    assert "backup_suspect" in [one["code"] for one in result["warning_details"]]
 
 
 def test_a_drill_names_a_difference_at_the_start_of_a_long_stream(server, tmp_path):

@@ -42,7 +42,7 @@ from .consumers import Consumers, Placed
 from .history import History, Kind, find_history, verdict_on
 from .log import earlier_merges
 from .recopied import read_copies
-from .stored import Stored
+from .stored import UNREADABLE_LIVE, Stored
 
 # Seconds to wait for the consumers. One may be electing its leader.
 _PATIENCE = 6.0
@@ -281,7 +281,8 @@ async def held_now(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges]
         raise RestoreError(
             f"Cannot merge stream {info.name}: its {count(info.state.num_deleted, 'deleted sequence')} cannot be "
             "listed, so the missing messages cannot be identified. The stream is unchanged. Stop its publishers, and "
-            "grant this user the permissions for incremental backups (see docs/permissions.md). Then run again.",
+            "grant this user the permissions for incremental backups (see docs/permissions.md). Then run again."
+            + UNREADABLE_LIVE,
             error="stream_busy",
         )
     return now, held

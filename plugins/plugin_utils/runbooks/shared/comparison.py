@@ -34,7 +34,7 @@ from .variables import ClusterVariables
 #: Findings of a stream that has lost messages, or that no server has.
 LOSSES = (*CERTAIN_LOSSES, "stream_missing")
 #: Its server has the files, and has not loaded them.
-_UNLOADABLE = "stream_unloadable"
+UNLOADABLE = "stream_unloadable"
 _RESTORING = ("restore", "node_loss", "quorum_loss", "cluster_loss", "salvage")
 _PAUSE = 5.0
 #: The option sample_interval for a look that only compares.
@@ -196,7 +196,7 @@ def picture_of(ask: Ask, own: ClusterVariables) -> str | None:
 def missing(facts: ClusterFacts) -> list[Finding]:
     """The findings about streams that lack messages or have no live copy, by `compared` (roles/common)."""
     found = pods.with_pod_remedies(last_seen(facts).get("findings") or (), facts)
-    return [one for one in found if one["id"] in (*CERTAIN_LOSSES, _AWAY, _NOWHERE, _UNLOADABLE, *strays.STRAYS)]
+    return [one for one in found if one["id"] in (*CERTAIN_LOSSES, _AWAY, _NOWHERE, UNLOADABLE, *strays.STRAYS)]
 
 
 def is_down(facts: ClusterFacts) -> bool:
@@ -349,7 +349,7 @@ def _fail(report: Draft, found: t.Sequence[Finding], compared: Comparison, verb:
     gone = {name: commands.run("node_loss", {"node_loss_server": name, "node_loss_disk": "lost"}) for name in dead}
     starts = [f"# Start {name} with its disk. If the disk is lost: {command}" for name, command in sorted(gone.items())]
     # Neither a stray copy nor unloaded files go away by a confirmation.
-    lost = list(dict.fromkeys(one["objects"][0] for one in found if one["id"] not in (*strays.STRAYS, _UNLOADABLE)))
+    lost = list(dict.fromkeys(one["objects"][0] for one in found if one["id"] not in (*strays.STRAYS, UNLOADABLE)))
     given_up = (
         [f"# To accept the loss instead: {commands.run(verb, {**again, f'{verb}_given_up': lost})}"] if lost else []
     )
