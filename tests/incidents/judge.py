@@ -85,7 +85,9 @@ class Judge:
             return self._record(tool, FALSE_CLEAR, due=True, cause=_causes(lost), detail=detail)
         # A merge was asked for. It may return what the application removed, or a loss that was accepted.
         has_more = not truth.live.exists or truth.newest - truth.live.messages
-        if not truth.incidents and reports.plans(report, self._label) and has_more:
+        # The first backup after a purge names it. Accepting the purge ends only the reports that repeat.
+        is_news = tool == "backup" and reports.only_purged(report, self._label)
+        if not truth.incidents and (reports.plans(report, self._label) or is_news) and has_more:
             return self._record(tool, AGREED, due=False)
         # A merge may refuse a set that lacks the stream, or has more than the stream's limits can take.
         may_fail = tool == "restore" and not (truth.newest and truth.newest <= truth.live.messages)

@@ -51,6 +51,10 @@ def claim(report: Report, label: str) -> str:
     return CLEAR
 
 
+def only_purged(report: Report, label: str) -> bool:
+    return codes(report, label) & _ALARMS == {"stream_purged"}
+
+
 def calls_lost(report: Report, label: str) -> bool:
     """Whether assess takes the stream's messages for gone."""
     return report["verb"] == "assess" and bool(codes(report, label) & _LOST)

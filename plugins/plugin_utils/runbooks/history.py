@@ -73,7 +73,7 @@ def _live(ask: Ask, own: BaseVariables, sets: t.Sequence[BackupSet]) -> t.Iterat
     """With a system account, one comparison covers all accounts. Otherwise each has its own."""
     if not sets:
         return
-    compare, entries, found = open_losses.comparer(ask, own), own["accounts"], Picture()
+    compare, entries, found = open_losses.comparer(ask, own, only_backups=True), own["accounts"], Picture()
     if own["system"] or not entries:
         found = compare(sets[0]["path"].rpartition("/")[0] if len(sets) == 1 else "", None, entries)
     for one in sets:

@@ -130,6 +130,7 @@ def _with_earlier_losses(report: Draft, facts: Facts) -> Draft:
         verdict.append(report, text)
         report["warnings"] = [*report["warnings"], *map(verdict.as_warning, losses)]
         report["next"] = [*report.get("next", ()), *(f"{one} --check" for one in comparison.restores_for(losses))]
+    report["warnings"] = [*report["warnings"], *map(verdict.as_warning, facts.get("unloadable", ()))]
     return verdict.close(report, facts.get("unloadable", ()), unchecked=facts.get("unsearched", ()))
 
 
@@ -319,7 +320,16 @@ def conclude(facts: Facts) -> Draft:
         backups = restoring.backups_of(facts, variable="restore_streams")
     report["streams"] = rows = restoring.rows_of(shown, backups)
     report["lost"] = restoring.lost_before_merges(shown)
-    report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(rows)}
+    # Later runs take this list as accepted losses. Only a replacement was confirmed to leave out part of its backup.
+    ends = {(one["account"], one["stream"]): one.get("last_seq") or 0 for one in backups}
+    sources = {run["source"]["into"]: run["source"]["account"] for run in shown}
+    whole = (
+        one
+        for one in rows
+        if one["status"] == "replaced"
+        or (one["last_seq"] or 0) >= ends.get((sources[one["account"]], one["stream"]), 0)
+    )
+    report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(whole)}
     report["details"]["restored_ids"] = given_up.restored_ids(runs)
     report["changed"] = any(run["result"].get("changed") for run in runs) or (check and bool(plan))
     failures = restoring.failures_of(runs)

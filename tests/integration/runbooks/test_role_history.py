@@ -173,3 +173,24 @@ def test_without_a_server_it_gives_no_all_clear(make_server, tmp_path):
     assert shown.code == 0, shown.output
     assert "Not checked: losses after" in shown.report["sentence"]
     assert "no open loss" not in shown.report["sentence"]
+
+
+@pytest.mark.parametrize("how", ["until", "replace"])
+def test_a_restore_that_leaves_out_backed_up_messages_is_an_open_loss(make_server, tmp_path, how):
+    server = make_server()
+    books = Runbooks(server, tmp_path, assess_sample_interval=0, restore_account="APP")
+    rounds.create_stream(server, "ORDERS")
+    rounds.publish(server, "ORDERS.x", *[b"old"] * 5)
+    early = books.run("backup").report["details"]["APP"]["set"]
+    rounds.publish(server, "ORDERS.x", *[b"new"] * 5)
+    books.run("backup")
+    everything = oracle.dump(server, "ORDERS")
+    if how == "until":
+        rounds.delete(server, ["ORDERS"])
+        books.run("restore", restore_options={"until": 5})
+    else:
+        books.run("restore", restore_set=early, restore_on_conflict=how, restore_replace_confirm=["APP > ORDERS"])
+    assert oracle.dump(server, "ORDERS") == everything[:5]
+    assert books.run("assess").names("APP > ORDERS") == (how == "until")
+    assert books.follow(books.run("history").report["next"][0].removesuffix(" --check")).code == 0
+    assert oracle.dump(server, "ORDERS") == everything

@@ -13,7 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
     CERTAIN_LOSSES,
     POSSIBLE_LOSSES,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import NOT_COMPARED
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import NOT_COMPARED, PURGES
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from ..report import Json
@@ -25,10 +25,15 @@ from .variables import BaseVariables, ClusterVariables
 LOSSES = (*CERTAIN_LOSSES, *POSSIBLE_LOSSES)
 
 
-def comparer(ask: Ask, variables: BaseVariables) -> t.Callable[..., Picture]:
-    """Returns a function that compares the streams with the backups in a path, as `assess` does. It takes a login."""
+def comparer(ask: Ask, variables: BaseVariables, *, only_backups: bool = False) -> t.Callable[..., Picture]:
+    """Returns a function that compares the streams with the backups in a path, as `assess` does. It takes a login.
+
+    `only_backups`: as in the timeline, a loss that protects a set stays open until a backup run has accepted it.
+    """
     own = t.cast("ClusterVariables", variables)
     known, _unread = comparison.known_before(ask, own, comparison.picture_path(own))
+    if only_backups:
+        known = {"last_picture": None, "given_up": [one for one in known["given_up"] if f" @ {PURGES}" in one]}
 
     def compare(path: str, login: Json | None, accounts: t.Sequence[object] = ()) -> Picture:
         options = {**known, **comparison.backups_in(own, path), "accounts": accounts, "sample_interval": 0}
