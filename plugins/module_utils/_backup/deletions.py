@@ -18,7 +18,6 @@ from .._nats.api import JetStream
 from .._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
 from .._nats.model import StreamInfo
 from .._repository.checks.backup import Backup, inspect
-from .._repository.manifest import Manifest
 from .._repository.writer import PreviousBackups, Stop
 from .._snapshot.errors import FormatError
 from .._snapshot.ranges import Ranges
@@ -31,6 +30,9 @@ from .tail.model import Before, ContinuityError, Head, Limits, TailError
 from .tail.read import check_deleted, current_head
 from .tail.scan import Gaps, listed_moment
 from .tail.tracker import can_list, is_aged, needs_index
+
+if t.TYPE_CHECKING:
+    from .._repository.manifest import Manifest
 
 #: So few deleted ranges are stored in full, as every release can read them. They take a few hundred bytes.
 FEW_RANGES = 256

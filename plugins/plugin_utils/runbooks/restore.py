@@ -56,6 +56,8 @@ class Facts(RestoreFacts, total=False):
     earlier_losses: list[Finding]
     unsearched: list[str]
     unloadable: list[Finding]
+    #: The losses of messages that the newest set has.
+    left_out: list[Finding]
     #: Why an earlier loss cannot be ruled out, by stream.
     unproven: dict[str, str]
 
@@ -93,7 +95,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
 def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts) -> None:
     """Find the messages that the newest set cannot return, because it was taken after their loss."""
     compare = open_losses.comparer(ask, own)
-    facts.update({"earlier_losses": [], "unsearched": [], "unproven": {}, "unloadable": []})
+    facts.update({"earlier_losses": [], "unsearched": [], "unproven": {}, "unloadable": [], "left_out": []})
     for source in (one["source"] for one in facts.get("previews", ())):
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         path = f"{own['repository']}/{account_directory_name(source['account'])}"
@@ -108,13 +110,10 @@ def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts) -> None:
         for account in (found.get("account_ids") or {}).values():
             causes = open_losses.unproven_of(found, account, own)
             facts["unproven"].update({f"{account} > {stream}": cause for stream, cause in causes.items()})
-            facts["earlier_losses"] += [
-                one
-                for findings in open_losses.of_streams(found, account, own).values()
-                for one in findings
-                if one.get("recovery_point") or one.get("backup", "").split("/")[-2:-1] not in ([], [source["set"]])
-                if one["objects"] not in unloadable
-            ]
+            for findings in open_losses.of_streams(found, account, own).values():
+                for one in (one for one in findings if one.get("backup") and one["objects"] not in unloadable):
+                    is_earlier = one.get("recovery_point") or one["backup"].split("/")[-2] != source["set"]
+                    (facts["earlier_losses"] if is_earlier else facts["left_out"]).append(one)
 
 
 def _with_earlier_losses(report: Draft, facts: Facts) -> Draft:
@@ -124,6 +123,12 @@ def _with_earlier_losses(report: Draft, facts: Facts) -> Draft:
         report["warnings"] = [one for one in details(report["warnings"]) if one["cause"] != "lost_before_set"]
         verdict.append(report, open_losses.describe_unproven(facts["unproven"]))
     report["details"]["unproven"] = list(facts.get("unproven", ()))
+    purged = [one for one in facts.get("left_out", ()) if one["id"] == "stream_purged"]
+    if purged and report.get("outcome") == "nothing_to_do":
+        # For example, the stream's limits leave no room for them.
+        names = listing(dict.fromkeys(one["objects"][0] for one in purged), 4)
+        verdict.append(report, f" However, this run does not return the messages that were purged from {names}.")
+        report["warnings"] = [*report["warnings"], *map(verdict.as_warning, purged)]
     if losses := facts.get("earlier_losses"):
         names = listing(dict.fromkeys(one["objects"][0] for one in losses), 4)
         text = f" The newest backup set was taken after messages were lost from {names}. To get them back, see next."

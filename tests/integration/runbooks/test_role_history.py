@@ -187,7 +187,7 @@ def test_a_restore_that_leaves_out_backed_up_messages_is_an_open_loss(make_serve
     everything = oracle.dump(server, "ORDERS")
     if how == "until":
         rounds.delete(server, ["ORDERS"])
-        books.run("restore", restore_options={"until": 5})
+        books.run("restore", restore_streams=["ORDERS"], restore_options={"until": "5"})
     else:
         books.run("restore", restore_set=early, restore_on_conflict=how, restore_replace_confirm=["APP > ORDERS"])
     assert oracle.dump(server, "ORDERS") == everything[:5]

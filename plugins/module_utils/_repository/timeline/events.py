@@ -256,10 +256,13 @@ class Timeline:
             self._add_consumers(a, b)
         cause = verdict.hidden_by or (verdict.removal.cause if verdict.kind is verdicts.Kind.UNKNOWN else "")
         if cause and not any(one.messages for one in self.events[known_events:]):
-            known = self.ambiguities.setdefault(cause, Ambiguity(cause, a.until_ns, 0, 0, a, b))
-            known.last_ns, known.messages = b.first_ns, known.messages + verdict.removal.messages
-            if a.state.messages - b.state.messages >= known.drop:
-                known.earlier, known.later = a, b
+            self._add_ambiguity(cause, a, b, verdict.removal.messages)
+
+    def _add_ambiguity(self, cause: str, a: Point, b: Point, messages: int) -> None:
+        known = self.ambiguities.setdefault(cause, Ambiguity(cause, a.until_ns, 0, 0, a, b))
+        known.last_ns, known.messages = max(known.last_ns, b.first_ns), known.messages + messages
+        if a.state.messages - b.state.messages >= known.drop:
+            known.earlier, known.later = a, b
 
     def _add_restore(
         self, a: Point, earlier: Sighting, b: Point, kind: Kind = "restored", text: str = "", lost: int = 0
@@ -331,7 +334,13 @@ class Timeline:
             verdict = self._judge(a, b, evidence)
             # The unread points can have had more messages.
             is_proven = not event.is_rough or (event.kind in _REMOVALS and not verdict.removal.messages)
-            return is_proven and not (verdict.is_loss if event.kind in _REMOVALS else verdict.protects)
+            if not is_proven or (verdict.is_loss if event.kind in _REMOVALS else verdict.protects):
+                return False
+            # Restored messages can have been purged before the next backup. No other pair of points shows that.
+            cause = verdict.hidden_by or ("merge" if verdict.is_loss else "")
+            if cause and cause not in self.ambiguities:
+                self._add_ambiguity(cause, a, b, verdict.removal.messages)
+            return True
 
         later = [one for one in self._restored if one.first_ns >= event.later.first_ns and one is not event.later]
         if not (record and record.is_open) and any(map(is_back, later)):

@@ -20,7 +20,10 @@ from ..report import Json
 from . import comparison
 from .modules import CLUSTER_INFO, Ask
 from .results import Finding, Picture
-from .variables import BaseVariables, ClusterVariables
+from .variables import BaseVariables
+
+if t.TYPE_CHECKING:
+    from .variables import ClusterVariables
 
 LOSSES = (*CERTAIN_LOSSES, *POSSIBLE_LOSSES)
 
