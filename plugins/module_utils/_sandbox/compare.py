@@ -21,7 +21,7 @@ from .._repository.manifest import ConsumerRecord
 from .._restore.verify.counts import held_sequences
 from .._snapshot.check.fingerprint import Fields, compare_decoded, fields, retrace
 from .._snapshot.ranges import Ranges
-from .._snapshot.reader import open_snapshot
+from .._snapshot.reader import Omitted, Snapshot, open_snapshot
 from .._snapshot.v2.encode import Columns
 from .readback import Readback
 
@@ -66,11 +66,20 @@ def read_and_compare(
         return Reading(messages, size)
     collections.deque(batches, 0)  # its consumer would go on delivering
     # Something differs. Read everything again, and compare each message, which is slower.
-    found = _Differences(held_sequences(info.state))
+    found = _Differences(held_sequences(info.state), functools.cache(lambda: _corrupt(snapshot(), stop)))
     stored = found.counted(readback.batches(info.config, info.state))
     for ours, theirs in _merge(fields(snapshot(), stop), stored, lambda message: message[0]):
         found.compare(ours, theirs)
     return Reading(found.messages, found.size, tuple(found.named), found.count, found.gone)
+
+
+def _corrupt(snapshot: Snapshot, stop: t.Callable[[], bool]) -> Ranges:
+    """The V1 records with a wrong checksum. A restore leaves them out, and no rule of the stream explains that."""
+    if snapshot.format != "V1":
+        return Ranges()
+    checked = dataclasses.replace(snapshot, checks=True, omitted=Omitted())
+    collections.deque(checked.batches(stop), 0)
+    return checked.omitted.sequences
 
 
 T = t.TypeVar("T")
@@ -94,8 +103,8 @@ def _merge(
 
 
 class _Differences:
-    def __init__(self, held: Ranges | None) -> None:
-        self._held = held
+    def __init__(self, held: Ranges | None, corrupt: t.Callable[[], Ranges]) -> None:
+        self._held, self._corrupt = held, corrupt
         self.named: list[str] = []
         self.count = self.gone = self.messages = self.size = 0
 
@@ -110,7 +119,7 @@ class _Differences:
         if one is None and other is not None:
             self._add(f"message {other[0]}: not in the backup")
         elif one is not None and other is None:
-            if self._held is not None and one[0] not in self._held:
+            if self._held is not None and one[0] not in self._held and one[0] not in self._corrupt():
                 self.gone += 1
             else:
                 self._add(f"message {one[0]}: not restored")

@@ -102,10 +102,11 @@ async def watching_strays(context: Context, session: Session) -> t.AsyncIterator
     given = {key: value for key, value in context.params["system"].items() if value is not None}
     if "context" not in given:
         given = {**{key: getattr(context.connection, key) for key in INHERITED}, **given}
-    options = make_options(given)
+    # A restore to a standalone server can find unloaded files by itself, so invalid options are only a warning there.
+    options = make_options(given) if session.js.clustered or session.js.linked else None
     async with contextlib.AsyncExitStack() as stack:
         try:
-            seen = _Seen(await open_watch(options, stack), session)
+            seen = _Seen(await open_watch(options or make_options(given), stack), session)
             await seen.start()
         except NatsError as exc:
             text = f"Could not check for diverged replicas or unloadable streams with the system option: {exc}"
