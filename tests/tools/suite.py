@@ -31,9 +31,9 @@ def main() -> int:
     newest = checkout.environment(NATSOPS_TEST_VERSION=LINES[-1])
     outcomes.append(steps.run(Step("tests", tests.command("--tier=ci", "--durations=10"), environment=newest)))
     outcomes.append(steps.run(Step("lifetime", [sys.executable, "-m", "lifetime", *LIFETIME], environment=newest)))
-    outcomes.append(steps.run(Step("incidents", [sys.executable, "-m", "incidents", *INCIDENTS], environment=newest)))
     outcomes += steps.run_side_by_side(
         [tool("molecule", "tools.molecule", "default")],
+        [Step("incidents", [sys.executable, "-m", "incidents", *INCIDENTS], environment=newest)],
         [
             tool("ansible-test units", "tools.ansible_test", "units", "tests/unit/nats/test_pages.py"),
             tool("ansible-test integration", "tools.ansible_test", "integration", "jetstream_stream_backup"),
