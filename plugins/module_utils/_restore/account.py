@@ -22,6 +22,7 @@ from .._nats.errors import ConnectionLostError, NatsError, OptionsError
 from .._nats.model import Json, StreamInfo, StreamState
 from .._nats.session import Session
 from .._nats.stream_shapes import wrong_in_config
+from .._nats.unfinished import application_config
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.files import read_backup_json
 from .._repository.errors import InvalidBackupError, PathError, RestoreError
@@ -324,7 +325,7 @@ def _described_in(directory: str) -> tuple[Json, int]:
         found = inspect(directory, "none")  # only the manifest has the newest ones
         return found.config, found.state.bytes
     content = read_backup_json(directory)[0]
-    return content.get("config") or {}, StreamState(content.get("state") or {}).bytes
+    return application_config(content.get("config") or {}), StreamState(content.get("state") or {}).bytes
 
 
 def _absent(path: str, selector: Selector, found: set[str], described: SetFile | None) -> list[RestoreResult]:

@@ -15,7 +15,7 @@ from .origins.sources import entries, is_local, origins
 
 @dataclasses.dataclass(frozen=True)
 class Member:
-    """A stream in the backup of an account. `config`: from its backup.json, empty if that cannot be read."""
+    """A stream in the backup of an account. `config`: without our fences, empty if it cannot be read."""
 
     name: str
     path: str

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import dataclasses
 import shutil
+import tarfile
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.account
     find_members,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.errors import nothing_done
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.order import restore_order
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 
 from unit.mentions import Mentions
@@ -104,3 +106,13 @@ def test_the_set_of_an_empty_account_says_so(tmp_path: Path) -> None:
     with pytest.raises(NatsError, match="no streams") as caught:
         found(empty)
     assert caught.value.error == "nothing_restored"
+
+
+@pytest.mark.parametrize("kind", ["V1", "V2", "chain"])
+def test_a_stored_fence_does_not_hide_a_source_from_the_order(tmp_path: Path, kind: str) -> None:
+    """Release 1.2.0 stored fences. A copy that is restored beside its half-restored origin copies everything again."""
+    with tarfile.open(Path(__file__).parents[2] / "integration/site/fenced-1.2.0.tar.xz") as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(tmp_path)
+    members = find_members(str(tmp_path / kind), AccountRestoreOptions()).members
+    assert [[one.name for one in level] for level in restore_order(members)] == [["O"], ["COPY"]]

@@ -28,7 +28,7 @@ from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.offline import assigned_stream
 from ..._nats.pages import read_names
 from ..._nats.session import Session
-from ..._nats.unfinished import HOLD
+from ..._nats.unfinished import HOLD, application_config
 from ..._repository.checks.compare import DIFFERED, MARKER, advised, by_states, recovery_unfinished
 from ..._repository.errors import BackupError
 from ..._repository.local import merge_log
@@ -236,7 +236,7 @@ class Recovery:
 
     async def _restore(self, names: t.Sequence[str], live: t.Mapping[str, StreamInfo]) -> list[Recovered]:
         done: list[Recovered] = []
-        configs = {name: (live.get(name) or self._recorded.entries[name]).config for name in names}
+        configs = {name: application_config((live.get(name) or self._recorded.entries[name]).config) for name in names}
         members = [Member(name, os.path.join(self._directory(name), name), configs[name]) for name in names]
         js = self._session.js
         js.own_subjects.avoid(manifest.config for manifest in self._known.values())
