@@ -48,6 +48,8 @@ options:
       - V(ACCOUNT > STREAM @ SEQUENCE @ 2026-11-22T10:15:00Z) applies only to backups and saved cluster states from
         before that time.
       - V(ACCOUNT > STREAM @ purges) accepts only purges and deleted messages. It can also have a time.
+      - V(ACCOUNT > STREAM @ purges 12 @ 2026-11-22T10:15:00Z) does not accept a further purge before the next backup.
+        The number is the count in RV(purges) at that time.
       - Any other stream in O(backups) or O(last_picture) causes a critical finding if it is missing (V(stream_lost)),
         was recreated (V(stream_recreated)), or ends at a lower sequence (V(stream_behind)).
       - It causes a warning if it was purged (V(stream_purged)), still lacks messages of an earlier loss
@@ -190,6 +192,14 @@ unproven:
       O(accounts) that may get messages.
     - The other causes name the ordinary removal that can hide a purge, as in C(ambiguous_removals) of
       M(natsops.jetstream.jetstream_backup_info).
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.4.0
+purges:
+  description:
+    - The streams that have lost backed-up messages to a purge since their newest backup, also if O(given_up) accepts it.
+    - Each has C(account), C(stream) and C(count), the number of purged messages or keys.
   returned: success
   type: list
   elements: dict

@@ -115,7 +115,7 @@ async def info(context: Context) -> Outcome:
         **_summary(context, picture.streams),
         **_identities(context, known.accounts),
         **finding_values(strays.held_back(found, astray)),
-        **_unproven(lost),
+        **_beside_findings(lost),
         "backups_settled_until": comparison.settled_until(picture.server_time_ns),
         "stray_copies": [strays.values(picture, one) for one in astray],
         "unloadable_streams": unloaded,
@@ -229,9 +229,12 @@ async def _lost(context: Context, picture: Picture, held: Held, known: Evidence,
     return await asyncio.to_thread(comparison.losses, live, picture.server_time_ns, elsewhere, unlisted)
 
 
-def _unproven(lost: Losses) -> Json:
-    """The result `unproven`."""
-    return {"unproven": [{"account": key[0], "stream": key[1], "cause": cause} for key, cause in lost.unproven.items()]}
+def _beside_findings(lost: Losses) -> Json:
+    """The results `unproven` and `purges`."""
+    return {
+        "unproven": [{"account": key[0], "stream": key[1], "cause": cause} for key, cause in lost.unproven.items()],
+        "purges": [{"account": key[0], "stream": key[1], "count": number} for key, number in lost.purged.items()],
+    }
 
 
 def _missing(picture: Picture) -> list[str]:
@@ -323,7 +326,7 @@ async def _of_account(
         **_identities(context, known.accounts),
         **finding_values(found),
         "unloadable_streams": unloaded,
-        **_unproven(lost),
+        **_beside_findings(lost),
     }
     return Outcome(False, values, warnings=tuple(comparison.warnings))
 

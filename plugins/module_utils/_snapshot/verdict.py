@@ -150,6 +150,8 @@ class Verdict:
     merged: bool = False
     #: A lost disk or a partial restore would look like this purge.
     may_mask_loss: bool = False
+    #: For a purge: a count that a further purge raises. Unlike `lost`, it can include later messages.
+    extent: int = 0
     removal: Removal = Removal()  # noqa: RUF009  it cannot change
     #: The key of `purges.CAUSES` for ordinary removal that may hide a purge.
     hidden_by: str = ""
@@ -240,6 +242,7 @@ class _Case:
             descends=found.kind is not Kind.RECREATED and (has_history or is_own or not self._is_other),
             replaced=self._replaced,
             merged=reused is False and not behind and self._is_merged(),
+            extent=found.lost if self._is_bucket or self._replaced else found.removal.purged,
             wants=frozenset(self._wants),
         )
 
@@ -362,6 +365,8 @@ class _Case:
         if not self._retained or self._is_logged or self._evidence.released:
             return self._of_same_stream()
         is_back = self._is_back() if known else None
+        if not known and self._replaced and not self._has_logged_merge and self._ends_otherwise():
+            return Verdict(Kind.UNKNOWN, lost=self._retained)
         if is_back:
             return self._of_same_stream()
         counts = self._evidence.overlap and self._evidence.overlap.counts
@@ -382,6 +387,14 @@ class _Case:
         # No message is left to compare. A restore fits only if ordinary removal can have taken them all since.
         is_evident = bypassed or (self._removal.purged > 0 and known is not Kind.UNKNOWN)
         return Verdict(Kind.RECREATED if is_evident else Kind.UNKNOWN, lost=self._retained)
+
+    def _ends_otherwise(self) -> bool:
+        """Whether older messages reach the last sequence of the earlier state, and its last message is absent.
+
+        They are from another backup. They can make up for any number of lost ones in the counts.
+        """
+        before, end = self._before, self._end()
+        return end is not None and end.last_seq >= before.last_seq and 0 < end.last_ns < before.last_ts
 
     def _most_left(self) -> int:
         """The most messages of the earlier state that the stream can have, by its counts."""
@@ -406,7 +419,8 @@ class _Case:
             return False if went.purged > self._new else None
         absent = before.messages - counts.messages
         if absent <= 0:
-            return end.next_seq > before.last_seq
+            is_mixed = self._ends_otherwise() or any(one.is_merge and not one.own for one in self._evidence.restores)
+            return None if is_mixed and end.last_ns != before.last_ts else end.next_seq > before.last_seq
         # The stream can have removed restored messages by itself. But each of them needs a reason.
         if self._is_bucket:
             keys = self._keys()

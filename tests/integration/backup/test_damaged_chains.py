@@ -134,15 +134,44 @@ def test_a_merge_into_the_damaged_stream(make_server: MakeServer, tmp_path: Path
     rounds.ask(server, "STREAM.PURGE.ONE", {"seq": 100})
     rounds.publish(server, "one.more", b"only in the stream")
     before = readable(server, COUNT + 3)
-    refused = rounds.restore_account(server, path, set="latest", on_conflict="merge", ok=False)
-    assert all(term in refused["msg"] for term in (f"sequence {FLIPPED}", "on_conflict: replace")), refused["msg"]
-    assert readable(server, COUNT + 3) == before
-    rounds.backup_account(server, tmp_path / "new")
-    # The safety backup of the replaced stream can have a warning of its own.
-    warned = suspicions(rounds.restore_account(server, path, set="latest", on_conflict="replace"))
-    assert {f"sequence {FLIPPED})" in text for text in warned} == {True}
-    names_it(rounds.restore_account(server, tmp_path / "new", on_conflict="merge"))
+    merged = rounds.restore_account(server, path, set="latest", on_conflict="merge")
+    assert {f"sequence {FLIPPED})" in text for text in suspicions(merged)} == {True}
     assert readable(server, COUNT + 3) == intact | before
+    assert not suspicions(rounds.backup_account(server, tmp_path / "new", verify="full"))
+
+
+@both
+@pytest.mark.parametrize("size", [100, 20_000], ids=["small", "incremental safety backup"])
+def test_a_merge_returns_a_corrupt_message_too(
+    make_server: MakeServer, tmp_path: Path, version: str, size: int
+) -> None:
+    server, path = make_server(version=version), tmp_path / "ONE"
+    fill(server, COUNT, size=size)
+    whole = oracle.dump(server, "ONE")
+    rounds.backup_stream(server, path, "ONE")
+    server.stop()
+    flip(server, FLIPPED)
+    server.start()
+    rounds.ask(server, "STREAM.PURGE.ONE", {"seq": 100})
+    assert rounds.restore_stream(server, path, on_conflict="merge")["merge"]["returned"] == 100
+    assert oracle.dump(server, "ONE") == whole
+
+
+@pytest.mark.slow
+def test_a_merge_spares_the_replicas_of_a_corrupt_message(make_cluster: Any, tmp_path: Path) -> None:
+    cluster = make_cluster(version=V2)
+    fill(cluster, 50, num_replicas=3)
+    rounds.backup_stream(cluster, tmp_path / "ONE", "ONE")
+    for node in cluster.nodes:
+        node.stop()
+    for node in cluster.nodes:
+        flip(node, 30)
+    cluster.start()
+    cluster.settle()
+    rounds.ask(cluster, "STREAM.PURGE.ONE", {"seq": 10})
+    before = readable(cluster, 50)
+    refused = rounds.restore_stream(cluster, tmp_path / "ONE", on_conflict="merge", ok=False)
+    assert ("make an intact replica the leader" in refused["msg"], readable(cluster, 50)) == (True, before), refused
 
 
 @both

@@ -12,7 +12,6 @@ import pytest
 
 from chaos.driver import Point, drive
 from integration import rounds
-from integration.expect import works
 from integration.restore import test_sourcing_streams as sourcing
 from integration.restore import test_whole_streams as queues
 from servers import oracle, wait_for
@@ -96,28 +95,3 @@ def test_a_stream_that_was_trimmed_during_its_snapshot(make_server):
     server = make_server(version="2.12.15")
     rounds.restore_stream(server, Path(__file__).parent / "cases" / "trimmed-during-snapshot")
     assert oracle.stream_info(server, "MOVING")["state"]["first_seq"] >= 832
-
-
-@pytest.mark.xfail(
-    strict=True,
-    raises=AssertionError,
-    reason="After a merge has undone a rollback, a backup from between the two is refused as `other_stream`.",
-)
-def test_a_backup_whose_later_messages_were_renumbered(make_server: MakeServer, tmp_path: Path) -> None:
-    server = make_server()
-
-    def restore(name: str, how: str) -> Any:
-        options = {"path": str(tmp_path / name), "on_conflict": how, "safety_path": str(tmp_path / "safety")}
-        return works("jetstream_stream_restore", {**server.connection(), **options})
-
-    def publish_and_back_up(name: str) -> None:
-        rounds.publish(server, "S.a", *[name.encode()] * 3)
-        works("jetstream_stream_backup", {**server.connection(), "stream": "S", "path": str(tmp_path / name)})
-
-    rounds.create_stream(server, "S")
-    publish_and_back_up("early")
-    publish_and_back_up("before")
-    restore("early", "replace")
-    publish_and_back_up("between")
-    restore("before", "merge")
-    assert restore("between", "merge")["status"] == "unchanged"

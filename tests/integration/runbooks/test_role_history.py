@@ -5,6 +5,7 @@
 
 import re
 import threading
+import time
 
 import pyrage
 import pytest
@@ -194,3 +195,22 @@ def test_a_restore_that_leaves_out_backed_up_messages_is_an_open_loss(make_serve
     assert books.run("assess").names("APP > ORDERS") == (how == "until")
     assert books.follow(books.run("history").report["next"][0].removesuffix(" --check")).code == 0
     assert oracle.dump(server, "ORDERS") == everything
+
+
+@pytest.mark.parametrize(("stream", "config"), [("ORDERS", {}), ("KV_b", {"max_msgs_per_subject": 1})])
+def test_an_accepted_purge_covers_no_further_one(make_server, tmp_path, stream, config):
+    server = make_server()
+    books = Runbooks(server, tmp_path, assess_sample_interval=0)
+    rounds.create_stream(server, stream, **config)
+    for key in "abcdef":
+        rounds.publish(server, f"{stream}.{key}", b"old")
+    books.run("backup")
+    oracle.ask(server, f"STREAM.PURGE.{stream}", {"filter": f"{stream}.b"})
+    time.sleep(2)  # an acceptance has its time in whole seconds
+    books.run("assess", assess_given_up=[f"APP > {stream}"])
+    assert books.run("history").report["next"] == []
+    oracle.ask(server, f"STREAM.PURGE.{stream}", {"filter": f"{stream}.d"})
+    for verb in ("history", "assess", "backup", "assess", "history"):
+        shown = books.run(verb)
+        assert shown.names(f"APP > {stream}"), shown.output
+        assert verb == "backup" or "restore_on_conflict=merge" in shown.report["next"][0], shown.output

@@ -12,6 +12,7 @@ import dataclasses
 import functools
 import math
 import os
+import re
 import typing as t
 
 from ..._backup.continuity import with_answers
@@ -42,6 +43,7 @@ if t.TYPE_CHECKING:
     from .place_streams import StoredHistory
 
 _BETWEEN, _AT = " > ", " @ "
+_PURGES = re.compile(f"{PURGES}(?: ([0-9]{{1,20}}))?")
 # The events after which the stream should still have the messages. A changed configuration is a decision.
 _EVENTS = ("purged", "deleted", "recreated", "rolled_back", "restored")
 # For so many sources of a stream, the server is asked for messages. The others count as open.
@@ -64,13 +66,9 @@ def parse_given_up(label: str) -> Accepted:
     account, between, rest = label.rpartition(_BETWEEN)
     stream, *limits = (one.strip() for one in rest.split(_AT))
     sequence, until = (*limits, "", "")[:2]
-    moment = time_ns(until)
+    moment, purges = time_ns(until), _PURGES.fullmatch(sequence)
     named = between and account.strip() and stream
-    limited = (
-        len(limits) <= 2
-        and bool(limits) == (sequence.isdecimal() or sequence == PURGES)
-        and bool(until) == bool(moment)
-    )
+    limited = len(limits) <= 2 and bool(limits) == bool(sequence.isdecimal() or purges) and bool(until) == bool(moment)
     if not (named and limited):
         raise OptionsError(
             f"given_up: {label!r} is not a valid entry. Use ACCOUNT > STREAM, as shown in the findings. To accept "
@@ -79,7 +77,8 @@ def parse_given_up(label: str) -> Accepted:
             f"ACCOUNT > STREAM @ {PURGES}."
         )
     last_seq = int(sequence) if sequence.isdecimal() else None
-    return Accepted(account.strip(), stream, last_seq, moment / 1e9 if moment else None, sequence == PURGES)
+    extent = int(purges[1]) if purges and purges[1] else None
+    return Accepted(account.strip(), stream, last_seq, moment / 1e9 if moment else None, bool(purges), extent)
 
 
 def _account_of(path: str) -> str:
@@ -242,6 +241,8 @@ class Comparison:
                 evidence=Evidence(known=event.known),
                 recovery_point=time_text(point.recovery_ns),
                 is_rough=event.is_rough,
+                extent=event.extent,
+                lost_by=event.later.first_ns / 1e9,
             )
 
     def _add_restores(self, source: _Source, now: State, target: str = "") -> None:

@@ -10,6 +10,7 @@ Servers call such a stream healthy. The verdict decides what is a loss; this fil
 from __future__ import annotations
 
 import dataclasses
+import math
 import typing as t
 
 from ..._base.paths import account_of, is_account_id, is_transient
@@ -35,7 +36,7 @@ class Earlier:
 
     `taken`: seconds since the epoch. `proves`: it is a picture, and the backups before it showed no loss then.
     `recovery_point`: set if only the timeline shows a loss after it, and no backup run has protected it.
-    `is_rough`: as for that event.
+    `is_rough`, `extent`: as for that event. `lost_by`: the time of the backup after it.
     """
 
     state: State
@@ -45,6 +46,8 @@ class Earlier:
     evidence: Evidence = Evidence()  # noqa: RUF009  it cannot change
     recovery_point: str = ""
     is_rough: bool = False
+    extent: int = 0
+    lost_by: float = 0
 
     @property
     def protected(self) -> bool:
@@ -79,6 +82,7 @@ class Accepted:
     """A loss that a person has confirmed: of all of the stream, of what came after `last_seq`, or its `purges`.
 
     `until`: the time of the confirmation. It does not cover messages that a later backup or picture has.
+    `extent`: that of the purges since the newest backup at that time.
     `in_set`: a backup run has noted it, so the timeline knows it. It does not cover the backup in `spared`.
     """
 
@@ -87,6 +91,7 @@ class Accepted:
     last_seq: int | None = None
     until: float | None = None
     purges: bool = False
+    extent: int | None = None
     in_set: bool = False
     spared: str | None = None
 
@@ -104,10 +109,14 @@ class _Named(t.NamedTuple):
 
 
 class Losses(t.NamedTuple):
-    """`unproven`: the streams without a finding that can still have lost messages, each with the cause."""
+    """`unproven`: the streams without a finding that can still have lost messages, each with the cause.
+
+    `purged`: the extent of the purges since each stream's newest backup, accepted or not.
+    """
 
     findings: list[Finding]
     unproven: dict[Key, str]
+    purged: dict[Key, int]
 
 
 def find_losses(
@@ -138,7 +147,7 @@ def find_losses(
     confirmed = list(accepted)
     compared = any(one.path for earlier in sources.values() for one in earlier)
     unfinished = {(one.account, one.traits.restoring) for one in present.values() if one.traits.restoring}
-    found, unproven = [_unfinished(key, accounts) for key in sorted(unfinished)], {}
+    found, unproven, purged = [_unfinished(key, accounts) for key in sorted(unfinished)], {}, {}
     for key, earlier in sorted(sources.items()):
         now = present.get(key)
         if is_transient(key[1]) or (now is None and key in known_elsewhere):
@@ -146,6 +155,8 @@ def find_losses(
         judged = [_Loss(one, judge(one.state, now, one.evidence._replace(at_ns=at_ns))) for one in earlier]
         relevant = [one for one in judged if not _is_outdated(one, now, earlier)]
         losses = [one for one in relevant if one.verdict.is_loss or one.earlier.is_rough]
+        if extent := max((_purged_since(one, math.inf) for one in losses), default=0):
+            purged[key] = extent
         unaccepted = [loss for loss in losses if not any(_covers(one, loss, now) for one in confirmed)]
         if certain := [one for one in unaccepted if _is_certain(one, now)]:
             groups = _by_incarnation(certain) if now is None or now.traits.mergeable else [certain]
@@ -161,9 +172,10 @@ def find_losses(
             found.append(_reset(max(reset, key=lambda one: one.taken)))
         elif now is not None:
             found.extend(_consumers(now, [one for one in judged if not one.earlier.recovery_point], last_merge))
-        if cause := next(filter(None, map(_doubt, current)), ""):
+        unnamed = (one for one in current if not (one.earlier.path and one in unaccepted))
+        if cause := next(filter(None, map(_doubt, unnamed)), ""):
             unproven[key] = cause
-    return Losses(found, unproven)
+    return Losses(found, unproven, purged)
 
 
 def _doubt(compared: _Loss) -> str:
@@ -171,8 +183,17 @@ def _doubt(compared: _Loss) -> str:
     if not compared.earlier.path:
         return "overwrites" if verdict.is_loss and Question.KEYS in verdict.wants else ""
     if verdict.is_loss:
-        return ""
+        # The count of an accepted purge falls if its keys are written again, or by ordinary removal.
+        return verdict.removal.cause if _purged_since(compared, math.inf) else ""
     return verdict.hidden_by or (NOT_COMPARED if verdict.wants - {Question.KEYS} else "")
+
+
+def _purged_since(loss: _Loss, time: float) -> int:
+    """The extent of the purges after a backup, if they can have happened after that time."""
+    earlier = loss.earlier
+    if earlier.recovery_point:
+        return earlier.extent if earlier.lost_by > time else 0
+    return loss.verdict.extent if earlier.path and not earlier.protected and loss.verdict.kind is Kind.PURGED else 0
 
 
 def _is_certain(loss: _Loss, now: State | None) -> bool:
@@ -257,6 +278,8 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
     if (confirmed.account, confirmed.stream) != loss.earlier.state.key:
         return False
     if confirmed.until is not None and loss.earlier.taken > confirmed.until:
+        return False
+    if confirmed.extent is not None and _purged_since(loss, confirmed.until or 0) > confirmed.extent:
         return False
     if confirmed.purges:
         # A stored entry has a time, and stands for all that was not certain when a person accepted the stream's loss.

@@ -80,6 +80,8 @@ class Event:
     loss: t.Literal["", "open", "undone", "accepted", "gone"] = ""
     #: There are recovery points between the two sightings that were not compared.
     is_rough: bool = False
+    #: As in the verdict.
+    extent: int = 0
 
     @property
     def known(self) -> verdicts.Kind:
@@ -285,7 +287,7 @@ class Timeline:
         )
         text = _purge_text(a, b, number, exact=number == went.messages)
         text += " Compaction would look the same." if Question.KEYS in verdict.wants else ""
-        self._add(Event("purged", a, b, text, messages=number))
+        self._add(Event("purged", a, b, text, messages=number, extent=verdict.extent))
         self.events[-1].loss = "open" if verdict.is_loss else "gone"
 
     def _add_reconfiguration(self, a: Point, b: Point, earlier: Sighting, lost: int = 0) -> None:

@@ -25,8 +25,12 @@ from ..._nats.api import JetStream
 from ..._nats.model import StreamInfo
 from ..._nats.unfinished import temporary_changes
 from ..._repository.checks.backup import Backup
+from ..._repository.checks.suspect import corruption
+from ..._repository.errors import InvalidBackupError
 from ..._repository.results import RestoreResult
 from ..._snapshot.check.engine import without_compiling
+from ..._snapshot.errors import FormatError
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.rewrite.stream_meta import StreamMeta
 from ..delivery import Delivery, notes_on_doubts
@@ -88,6 +92,7 @@ class MergeExecution(_Merging):
 
     _output: Output
     _data: str
+    _is_corrupt = False
 
     def __init__(self, js: JetStream, job: RestoreJob, plan: Plan, attempt: Attempt, merge: MergePlan) -> None:
         self.live = MergedStream(job.replaced.session, job.backup, job.options)
@@ -109,6 +114,7 @@ class MergeExecution(_Merging):
             file, StreamMeta(plan.config, plan.created or self._created()) if plan.backup.format == "V1" else None
         )
         await self._try_out()
+        live.hidden = await log.hidden_loss(job, self._existing) if self._merge.history.offset else ""
         await live.back_up(js, self._existing, plan.existing_consumers)
         await self._write()
         info = await live.now(js)
@@ -161,25 +167,42 @@ class MergeExecution(_Merging):
         if self._js.clustered or self._js.line.source_identity:
             # A cluster sets a new one in any case, and sourcing streams expect one unless the plan keeps the old.
             return self._merge.question.info.answered_at or format_ns(time.time_ns())
-        if self._merge.history.kind is Kind.SAME or self._merge.question.stored.shift:
+        if self._merge.history.kind is Kind.SAME or self._merge.question.stored.shifts:
             return self._merge.question.info.created
         return manifest.created if manifest else ""
 
     async def _write(self) -> None:
         """Bring the plan and the snapshot up to the safety backup."""
+        try:
+            await self._update()
+        except InvalidBackupError as exc:
+            # A V1 snapshot has the corrupt messages too, and only reading it shows them.
+            lacks = isinstance(exc.__cause__, FormatError) and exc.__cause__.error == "chain_incomplete"
+            if self._is_corrupt or not (lacks and self.live.may_drop_corrupt):
+                raise
+            self._is_corrupt = True
+            await self._update()
+
+    async def _update(self) -> None:
         js, output, plan = self._js, self._output, self._merge
         saved: Backup = t.cast("Backup", self.live.saved)
         # What is still there after the safety backup is certainly in it.
         info, held = await held_now(js, await self.live.now(js))
         with reading(self._job.backup), meter.waiting(f"Merging {plan.name}"):
             stored = await to_its_end(functools.partial(Stored, saved, saved.data, Selection()))
-            recopied = plan.question.recopied
+            corrupt = Ranges()
+            if self._is_corrupt or corruption(saved.suspicion):
+                corrupt = await to_its_end(functools.partial(stored.lacking, held))
+                self.live.note_corrupt(corrupt)
+            held, recopied = held.without(corrupt), plan.question.recopied
             copies = held.between(recopied.last + 1, saved.up_to) if recopied else None
             if recopied and copies:
                 await to_its_end(lambda stop: recopied.add(stored.messages(stop, among=copies, payloads=True)))
-            if copies or (has_limits(plan.config) and info.last_seq != plan.question.info.last_seq):
+            if copies or corrupt or (has_limits(plan.config) and info.last_seq != plan.question.info.last_seq):
                 own = dataclasses.replace(info, config=plan.config)
-                question = dataclasses.replace(plan.question, info=own, held=held, within=plan.returning)
+                # The backup can have intact copies of the messages that the server cannot read.
+                within = plan.returning.joined(plan.history.shared(corrupt))
+                question = dataclasses.replace(plan.question, info=own, held=held, within=within)
                 choice = plan.choice.narrowed(await choose_messages(js, question))
                 plan = dataclasses.replace(plan, question=question, choice=choice)
                 guards.require_consent(plan, self._job)

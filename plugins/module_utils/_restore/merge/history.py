@@ -25,14 +25,13 @@ from ..._repository.checks.compare import state_of
 from ..._repository.checks.evidence import restores_since
 from ..._repository.errors import RestoreError
 from ..._repository.local.merge_log import Merges
-from ..._snapshot.batch import messages_of
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import CLOCKS_NS, of_backup, time_ns
-from ..._snapshot.v2.reader import Message
 from ..._snapshot.verdict import Evidence, Verdict, judge
 from ..job import RestoreJob
+from .alignment import Alignment
 from .log import is_protected
-from .stored import Stop, Stored
+from .stored import BY_REPLACEMENT, Stop, Stored
 
 
 class Kind(enum.Enum):
@@ -82,48 +81,45 @@ async def find_history(
     try:
         return stored, await _compare(js, stored, info, held, merges)
     except RestoreError:
-        found = await _among_incarnations(js, job, stored, info, held, merges)
+        found = await _after_other_merge(js, job, stored, info, held, merges)
         if found is None:
             raise
         return found
 
 
-async def _among_incarnations(
+async def _after_other_merge(
     js: JetStream, job: RestoreJob, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges
 ) -> tuple[Stored, History] | None:
-    """After several losses, an earlier incarnation of the stream can have come back first, and has the low sequences.
-
-    The messages of this backup belong behind it, or are there already.
-    """
+    """For a stream that another backup was merged into first; `None` if it is not that stream."""
     backup, newest = stored.backup, _newest(stored.backup)
     if not held or info.config.get("mirror") or backup.stream != info.name:
         return None
     last, later = await around(js, info.name, newest, held.first, held.last)
     if last is None:
         return None
-    time, subject = parse_ns(last.time), last.subject
-
-    def find_twin(stop: Stop) -> Message | None:
-        same_time = messages_of((one.during(time, time) for one in stored.batches(stop)), payloads=False)
-        return next((one for one in same_time if one.subject == subject), None)
-
-    twin = await in_thread(find_twin)
-    shift = last.sequence - (twin.sequence if twin else 0)
+    found = Alignment(js, info.name, held)
+    await found.run(stored, last.sequence)
     # A namesake elsewhere has older messages too. But this stream was restored after the backup was taken.
-    restored = max(time_ns(info.created), merged_at(info.config), *(one.at for one in merges)) > newest
-    follows = time < time_ns(backup.state.first_ts) and (restored or await is_protected(job))
-    if shift <= 0 or not (twin or follows):
+    is_merged = any(one.at > newest for one in merges)
+    restored = is_merged or max(time_ns(info.created), merged_at(info.config)) > newest
+    follows = parse_ns(last.time) < time_ns(backup.state.first_ts)
+    if not (found.twin or is_merged or (follows and (restored or await is_protected(job)))):
         return None
-    end = backup.up_to + shift
+    if not found.fits and found.twin:
+        raise RestoreError(
+            f"Cannot merge stream {info.name}: it has no free sequences for the older messages of backup "
+            f"{backup.address}. Nothing was changed. To get all messages, {BY_REPLACEMENT}",
+            error="other_stream",
+        )
+    if not (found.fits and found.shifts):
+        return None
+    shifted = stored.shifted(found.shifts)
+    end = shifted.backup.up_to
     has_room = (later.sequence - 1 if later else info.last_seq) >= end
-    kind = Kind.SAME if twin and has_room else Kind.CREATED_AGAIN
-    history = History(kind, end) if has_room else History(kind, last.sequence, end - last.sequence)
-    shifted = stored.shifted(shift)
-    # A stream that was set back shares its first messages with the earlier incarnation. These have not moved.
-    first = history.shared(held).after(shifted.backup.state.first_seq - 1)
-    if twin and await _ends_alike(js, shifted, info, first.between(1, first.first)) is False:
-        return None
-    return shifted, history
+    kind = Kind.SAME if found.twin == last.sequence and has_room else Kind.CREATED_AGAIN
+    if kind is not Kind.SAME and found.twin and found.shifts.sequence(1) == 1:
+        kind = Kind.SET_BACK
+    return shifted, History(kind, end) if has_room else History(kind, last.sequence, end - last.sequence)
 
 
 async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges) -> History:

@@ -14,19 +14,21 @@ import typing as t
 from ..._backup.options import BackupOptions
 from ..._backup.stream import backup_stream
 from ..._base.threads import in_thread, to_its_end
+from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo
 from ..._nats.unfinished import accepts_publishers, unfenced
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect
-from ..._repository.checks.suspect import OVERWRITTEN
+from ..._repository.checks.suspect import OVERWRITTEN, Suspicion, corruption
 from ..._repository.errors import BackupError, ConflictError
 from ..._repository.local import merge_log, safety
 from ..._repository.local.directory import MERGES
 from ..._repository.local.merge_log import MergeRecord, place_of
+from ..._snapshot.ranges import Ranges
 from ..job import RestoreJob
 from ..safety_backup import ReplacedStream
-from .log import with_result
+from .log import as_partial_restore, with_result
 from .resume import MERGING, set_of
 from .stored import UNREADABLE_LIVE
 
@@ -38,10 +40,23 @@ class MergedStream(ReplacedStream):
     """A replaced stream whose messages are also in its replacement."""
 
     merges = True
+    #: See `hidden_loss`.
+    hidden = ""
     _record: MergeRecord
     _began: float
     # When publishers were blocked and unblocked, on the monotonic clock.
     _closed_at = _opened_at = 0.0
+
+    @property
+    def may_drop_corrupt(self) -> bool:
+        """Without replicas, no server can read a corrupt message, so the merge takes nothing away."""
+        return replicas_of(t.cast("StreamInfo", self.old).config) == 1
+
+    def note_corrupt(self, sequences: Ranges) -> None:
+        """Warn of live messages that the safety backup lacks, unless taking it has done so."""
+        if sequences and not any(one.kind == "backup_suspect" for one in self.notes):
+            messages = t.cast("Backup", self.saved).state.messages
+            self.notes.append(Suspicion.about("damaged", sequences, messages).sentence(self.stream))
 
     def _cluster(self, js: JetStream) -> str:
         return place_of(js)
@@ -57,7 +72,8 @@ class MergedStream(ReplacedStream):
         result = await backup_stream(self.session, self.stream, path, options, check=False)
         found = await in_thread(lambda stop: inspect(path, "none", stop, address=self.directory.address(path)))
         found.require_valid()
-        if found.manifest is None or (found.suspicion and found.suspicion.kind != OVERWRITTEN):
+        is_lost = corruption(found.suspicion) and self.may_drop_corrupt
+        if found.manifest is None or (found.suspicion and found.suspicion.kind != OVERWRITTEN and not is_lost):
             raise BackupError(" ".join(result.warnings) + UNREADABLE_LIVE, error="verification_failed")
         await to_its_end(lambda _stop: self.directory.save(path))
         self.notes += [one for one in self._lasting(result.warnings) if one.kind != "consumer_not_archived"]
@@ -99,7 +115,8 @@ class MergedStream(ReplacedStream):
     async def note_arrival(self, js: JetStream, info: StreamInfo) -> None:
         """Without this note, a later run would take the merged stream for another one. Raises PathError."""
         log, record = os.path.join(self.path, MERGES), with_result(js, self._record, info, self._began)
-        if content := merge_log.extended(merge_log.of_backup(self.path).read(), [record]):
+        records = [*([as_partial_restore(record, self.hidden)] if self.hidden else ()), record]
+        if content := merge_log.extended(merge_log.of_backup(self.path).read(), records):
             await to_its_end(lambda _stop: self.directory.write(log, content))
         await self._note(js, safety.ARRIVED)
         self.arrived = True

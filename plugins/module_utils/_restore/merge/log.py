@@ -25,11 +25,13 @@ from ..._nats.model import StreamInfo, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import state_of
 from ..._repository.checks.evidence import restores_since
+from ..._repository.errors import BackupError
 from ..._repository.local import merge_log, safety
 from ..._repository.local.merge_log import MergeRecord, Merges
 from ..._repository.local.set_file import Vanished
 from ..._repository.local.sets import LATEST
 from ..._repository.local.vanished import unconfirmed
+from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.repository import Repository
 from ..._snapshot.removal import Rules
 from ..._snapshot.states import CLOCKS_NS, time_ns
@@ -61,8 +63,8 @@ def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
         for note in job.replaced.directory.notes(safety.PUT_BACK)
         if note.cluster == merge_log.place_of(js)
     ]
-    stored = [one for one in _log(job).read() if not one.plain]
-    return merge_log.in_effect((*_in_safety_backups(job), *rollbacks, *stored), own, state_of(info))
+    merges = [one for one in (*_in_safety_backups(job), *rollbacks, *_log(job).read()) if not one.plain]
+    return merge_log.in_effect(merges, own, state_of(info))
 
 
 async def is_protected(job: RestoreJob) -> bool:
@@ -75,6 +77,34 @@ async def is_protected(job: RestoreJob) -> bool:
 @functools.lru_cache(1)
 def _losses(repository: Repository) -> dict[str, Vanished]:
     return unconfirmed(other_set(repository, LATEST))
+
+
+async def hidden_loss(job: RestoreJob, info: StreamInfo) -> str:
+    """The ID of the stream's newest backup, if that is not the job's and the stream `info` has lost messages of it.
+
+    A merge that renumbers the stream fills their sequences. No later run could see that loss without a record.
+    """
+    repository = repository_of(job) if job.name == job.backup.stream else None
+    if repository is None:
+        return ""
+
+    def read(_stop: object) -> tuple[Manifest | None, Merges]:
+        newest = other_set(repository, LATEST, (job.name,))
+        with contextlib.suppress(BackupError):
+            return newest and load_manifest(os.path.join(newest.path, job.name)), _log(job).read_if_listed()
+        return None, ()
+
+    manifest, records = await in_thread(read)
+    if manifest is None or (newest := merge_log.backup_id(manifest)) == id_of(job.backup):
+        return ""
+    verdict = await judge_live(job.replaced.session, manifest, info, (*records, *_in_safety_backups(job)))
+    return newest if verdict.protects else ""
+
+
+def as_partial_restore(merge: MergeRecord, backup: str) -> MergeRecord:
+    """The record of a `hidden_loss`: the merged stream has only a part of that backup."""
+    own = MergeRecord(merge.target, merge.at + 1, merge.created, merge.last_seq, backup, recreated=True, plain=True)
+    return dataclasses.replace(own, created=merge.created, started=merge.started)
 
 
 def kept_creation(job: RestoreJob, info: StreamInfo) -> bool:
@@ -193,7 +223,7 @@ async def _add(job: RestoreJob, records: Merges) -> None:
 async def publish(job: RestoreJob) -> list[Note]:
     """Copy the records of the safety backups to the repository. Returns a warning if it is read-only."""
     try:
-        await _add(job, [one for one in _in_safety_backups(job) if one.backup == id_of(job.backup)])
+        await _add(job, [one for one in _in_safety_backups(job) if one.backup == id_of(job.backup) or one.plain])
     except (OSError, NatsError, StoreError) as exc:
         directory = job.replaced.directory
         text = (

@@ -158,8 +158,8 @@ class MergePlan:
             last_seq=self.live.last_seq + self.history.offset,
             backup=stored.id,
             recreated=self.consumers.recreated,
-            returned=self.returning.moved(-stored.shift),
-            redelivered=redelivered.moved(-stored.shift),
+            returned=stored.shifts.originals(self.returning),
+            redelivered=stored.shifts.originals(redelivered),
             complete_until=(time_ns(stored.snapshot.state.last_ts) or stored.backup.newest) if complete else 0,
             obsolete=self.choice.obsolete,
         )
@@ -238,7 +238,7 @@ async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: Strea
     if config.get("sources") and (history.kind is not Kind.SAME or merges or _was_restored(stored, info)):
         question = dataclasses.replace(question, recopied=await read_copies(js, info, history.fork, job.target.changed))
     own = [one for one in merges if one.backup == stored.id]
-    returned = _union(one.returned for one in own).moved(stored.shift)
+    returned = stored.shifts.sequences(_union(one.returned for one in own))
     choice, repeated, redelivered = await choose_messages(js, question), Ranges(), Ranges()
     if is_queue(config):
         # A queue deletes the jobs that have returned, so only the merge log, or an earlier release's note, shows them.
@@ -248,7 +248,7 @@ async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: Strea
         if repeated or (returned and choice.removed):
             choice = await choose_messages(js, dataclasses.replace(question, within=choice.held.without(returned)))
     elif job.options.redeliver:
-        waiting = returned.without(_union(one.redelivered for one in own).moved(stored.shift))
+        waiting = returned.without(stored.shifts.sequences(_union(one.redelivered for one in own)))
         redelivered = await in_thread(functools.partial(stored.selected, waiting.common(history.shared(held))))
     first_seq, returning = int(config.get("first_seq") or 0), choice.returning.sequences
     if returning and returning.first < first_seq:

@@ -226,11 +226,12 @@ def _on_positions(plan: MergePlan) -> t.Iterator[Note]:
 
 
 def _on_passed(plan: MergePlan, name: str, span: Span, *, proven: bool) -> Note:
+    since = plan.question.stored.shifts.originals(Ranges.span(span.first, span.last)).first
     said = (
         f"consumer {plan.name} > {name} is already past {count(span.messages, 'restored message')} "
         f"({text.sequences([span[:2]])}) that it {'never received' if proven else 'may not have acknowledged'}. To "
         "deliver that range, merge with redeliver: true. This also works after the current merge: add since: "
-        f"{span.first - plan.question.stored.shift} to exclude earlier messages."
+        f"{since} to exclude earlier messages."
     )
     return Note(
         "messages_skipped" if proven else "position_unproven",

@@ -12,6 +12,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
+import typing as t
 
 from ..._base.lookup import is_dir
 from ..._base.paths import is_address
@@ -82,11 +83,14 @@ def repository_of(job: RestoreJob) -> Repository | None:
     return _directory(account) if account else None
 
 
-def other_set(repository: Repository, name: str) -> BackupSet | None:
-    """A set that the user did not ask for; `None` if it is missing, damaged or for other keys. Raises BackupError."""
+def other_set(repository: Repository, name: str, streams: t.Container[str] = ()) -> BackupSet | None:
+    """A set that the user did not ask for; `None` if it is missing, damaged or for other keys. Raises BackupError.
+
+    It has the manifests of `streams`.
+    """
     try:
         with store_errors():
-            return repository.open_set(name, ())
+            return repository.open_set(name, streams)
     except BackupError as exc:
         if exc.error in ("store_unreachable", "store_failed"):
             raise

@@ -25,16 +25,18 @@ from ..._snapshot.ranges import Ranges
 from ..._snapshot.reader import Consumer, Snapshot
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
-from ..._snapshot.v2.scanner import as_entries
 from ..renamed_bucket import Renaming
 from ..verify.missing import stated_sequences
 from .log import id_of
+from .shifts import Shifts
 
 Stop = t.Callable[[], bool]
+#: The remedy where a merge is impossible. It merges the other way round.
+BY_REPLACEMENT = "take a new backup, restore the earlier one with on_conflict: replace, and merge the new one."
 #: A merge would destroy the intact replicas of such a message, and a server cannot even delete it.
 UNREADABLE_LIVE = (
-    " If the server cannot read a message of the stream, make an intact replica the leader. Without one, take a new "
-    "backup, restore the earlier one with on_conflict: replace, and merge the new one."
+    " If the server cannot read a message of the stream, make an intact replica the leader. Without one, "
+    + BY_REPLACEMENT
 )
 
 
@@ -44,14 +46,14 @@ class Stored:
     `data`: the path of its data file. `whole`: no option selects a part.
     `consumers`: all, with their whole states. `stated`: the sequences of its
     messages, if they are known without reading these. `renaming`: the live stream is this bucket under another name.
-    `shift`: see `shifted`. `id`: names the backup in the merge log.
+    `shifts`: see `shifted`. `id`: names the backup in the merge log.
     """
 
     def __init__(
         self, backup: Backup, data: str, selection: Selection, stop: Stop, *, renaming: Renaming | None = None
     ) -> None:
         self.backup, self.whole = backup, selection.everything
-        self.id, self.shift = id_of(backup), 0
+        self.id, self.shifts = id_of(backup), Shifts()
         self._given, self._renaming = selection, renaming
         self.stated: Ranges | None = None
         self.snapshot: Snapshot
@@ -77,31 +79,33 @@ class Stored:
             self.snapshot, self.selection = renaming.snapshot(self.snapshot), renaming.selection(self.selection)
             self.consumers = renaming.consumers(self.consumers)
 
-    def shifted(self, shift: int) -> Stored:
-        """The backup with higher sequences, because messages of an even earlier stream have taken its own."""
+    def shifted(self, shifts: Shifts) -> Stored:
+        """The backup with higher sequences, because older messages from another backup have taken its own."""
         made, inner, backup = copy.copy(self), self.snapshot.edit, self.backup
 
         def edit(batch: Batch) -> Batch:
-            return as_entries(inner(batch) if inner else batch, shift)
+            return shifts.batch(inner(batch) if inner else batch)
 
         def moved(state: StreamState) -> StreamState:
-            return state.replace(first_seq=state.first_seq + shift, last_seq=state.last_seq + shift)
+            return state.replace(first_seq=shifts.sequence(state.first_seq), last_seq=shifts.position(state.last_seq))
 
         def position(pair: Json) -> Json:
-            return {**pair, "stream_seq": int(pair["stream_seq"]) + shift}
+            return {**pair, "stream_seq": shifts.position(int(pair["stream_seq"]))}
 
         def consumer(one: Consumer) -> Consumer:
             state = {name: position(one.state[name]) for name in ("delivered", "ack_floor")}
             for name in ("pending", "redelivered"):
-                state[name] = {str(int(key) + shift): value for key, value in (one.state.get(name) or {}).items()}
+                state[name] = {
+                    str(shifts.sequence(int(key))): value for key, value in (one.state.get(name) or {}).items()
+                }
             return dataclasses.replace(one, state=state)
 
         records = tuple(
             dataclasses.replace(one, delivered=position(one.delivered), ack_floor=position(one.ack_floor))
             for one in backup.consumers
         )
-        since, until = (one and one + shift for one in (self.selection.since_seq, self.selection.until_seq))
-        made.shift, made.whole, made.stated = shift, False, None
+        since, until = (one and shifts.sequence(one) for one in (self.selection.since_seq, self.selection.until_seq))
+        made.shifts, made.whole, made.stated = shifts, False, None
         made.backup = dataclasses.replace(
             backup, state=moved(backup.state.replace(last_seq=backup.up_to)), fitted=records
         )
@@ -115,7 +119,7 @@ class Stored:
         end = reached = max(self.snapshot.state.last_seq, held.last)
         if self._between:
             # The state is that of the later increment, which lacks what was removed before it was taken.
-            end, reached = (one + self.shift for one in self._between)
+            end, reached = map(self.shifts.position, self._between)
         return Ranges(((end + 1, last),) if end < last else ()).without(held.between(1, reached))
 
     def selected(self, among: Ranges, stop: Stop) -> Ranges:
@@ -125,6 +129,10 @@ class Stored:
     def lacks_messages(self, stop: Stop) -> bool:
         """Whether it has fewer messages than `stated`. This reads all of them."""
         return self.stated is not None and sum(map(len, self.batches(stop))) < self.stated.count
+
+    def lacking(self, held: Ranges, stop: Stop) -> Ranges:
+        """Those of a stream's sequences up to the end of this backup that have no message in it."""
+        return held.between(1, self.backup.up_to).without(sequences_of(self.batches(stop)))
 
     def as_given(self, filters: frozenset[str]) -> frozenset[str]:
         """These filters of `selection` as the user wrote them."""

@@ -93,10 +93,11 @@ def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
 
     A loss without them counts up to the present end of the stream, and only against what is older than the picture.
     Of a missing stream, only the acceptance of all its messages is kept. A purge is no loss after a sequence, so it has
-    an entry of its own.
+    an entry of its own. Its count tells it from a further purge before the next backup.
     """
     index, resolved = accounts.of_cluster(cluster), cluster.get("given_up_ids") or {}
     ends = {(index.id_of(one["account"]), one["stream"]): one["last_seq"] for one in cluster["streams"]}
+    purged = {(index.id_of(one["account"]), one["stream"]): one["count"] for one in cluster.get("purges") or ()}
     now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(server_time_of(cluster) - 1))
     found = []
     for label in labels:
@@ -104,9 +105,11 @@ def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
         stream, *limits = (one.strip() for one in rest.split(" @ "))
         key = (resolved.get(label) or index.id_of(account), stream)
         until = limits[1] if len(limits) > 1 else now
-        if key in ends and limits[:1] in ([], [PURGES]):
-            found.append((until, (key, PURGES), f"{key[0]} > {key[1]} @ {PURGES}"))
-        if (key in ends or limits[:1] in ([], ["0"])) and limits[:1] != [PURGES]:
+        only_purges = bool(limits) and limits[0].startswith(PURGES)
+        if key in ends and (only_purges or not limits):
+            limit = limits[0] if limits else f"{PURGES} {purged.get(key, 0)}"
+            found.append((until, (key, PURGES), f"{key[0]} > {key[1]} @ {limit}"))
+        if (key in ends or limits[:1] in ([], ["0"])) and not only_purges:
             found.append((until, (key, ""), up_to(*key, limits[0] if limits else ends.get(key, 0))))
     found.sort(key=lambda one: one[0])
     return sorted({kind: f"{label} @ {until}" for until, kind, label in found}.values())

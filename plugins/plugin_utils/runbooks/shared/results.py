@@ -120,6 +120,14 @@ class Finding(t.TypedDict, total=False):
     recovery_point: str
 
 
+class Purges(t.TypedDict):
+    """How much was purged from a stream since its newest backup."""
+
+    account: str
+    stream: str
+    count: int
+
+
 class Unproven(t.TypedDict):
     """A stream that can have lost messages without a finding."""
 
@@ -201,6 +209,7 @@ class Picture(Result, total=False):
     streams: list[Stream]
     findings: list[Finding]
     unproven: list[Unproven]
+    purges: list[Purges]
     only_on_dead: list[Holding]
     stray_copies: list[StrayCopy]
     differing_replicas: list[StrayCopy]
