@@ -8,11 +8,15 @@ minor_changes:
     not. The role has the new variables ``history_system`` and ``history_accounts``.
   - >-
     jetstream_cluster_info - new findings ``stream_purged``, ``stream_incomplete`` and ``loss_unproven``, and the result
-    ``unproven`` for streams in which a loss cannot be ruled out.
+    ``unproven`` for streams in which a loss cannot be ruled out. ``purges`` counts what was purged since the last backup.
 bugfixes:
   - >-
     A recreated bucket or queue that had passed its old last sequence, and a rollback that new messages had covered up,
     went unnoticed. Retention could then delete the only backup of the lost messages.
+  - >-
+    restore - after several rollbacks, the backups merge in any order. The merge of an older one no longer hides the loss
+    of a newer one's messages from retention.
+  - restore - a stream without replicas can be merged although one of its messages is corrupt on the server.
   - history - a partial restore of a queue no longer counts as undoing its loss, and compacting a bucket is no purge.
   - >-
     history - with many streams, the recovery point of a loss could be too early, so that the printed command restored

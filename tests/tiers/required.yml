@@ -53,6 +53,7 @@ quick:
   - integration/restore/test_merge_applications.py::test_losses_are_named_if_backups_went_on_after_the_purge[V2-1]
   - integration/restore/test_merge_incidents.py::test_two_losses_before_a_repair[oldest first-limits-V2]
   - integration/restore/test_merge_incidents.py::test_a_scheduled_backup_follows_a_killed_merge[reserved-merge-V2]
+  - integration/restore/test_merge_after_rollbacks.py::test_the_merge_of_an_older_backup_hides_no_later_loss[longer first-keys-V2]
   # Sourcing streams.
   - integration/restore/test_sourcing_streams.py::test_a_lost_account_twice[single-limits]
   - integration/restore/test_sourcing_streams.py::test_only_the_origin_of_a_single_server[merge]

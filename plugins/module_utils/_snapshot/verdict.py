@@ -108,10 +108,10 @@ class Restore(t.NamedTuple):
 class Evidence(t.NamedTuple):
     """What is known besides the two states.
 
-    `at_ns`: the server time for which retention counts; 0 for none. `known`: the loss that an earlier comparison found.
-    It stays until there is proof that the messages are back. `released`: a backup run has seen that proof.
-    `earlier`: states up to the earlier one, the oldest first. `kept_running`: the stream's only server has not
-    restarted since, so it has lost no disk.
+    `at_ns`: the server time for which retention counts; 0 for none. `restores`: the oldest first.
+    `known`: the loss that an earlier comparison found. It stays until there is proof that the messages are back.
+    `released`: a backup run has seen that proof. `earlier`: states up to the earlier one, the oldest first.
+    `kept_running`: the stream's only server has not restarted since, so it has lost no disk.
     """
 
     at_ns: int = 0
@@ -205,8 +205,8 @@ class _Case:
         # Replicas report slightly different creation times, but all are earlier than the stream's first state.
         born = max(before.created, before.seen_ns or before.last_ts)
         self._is_new = 0 < born < now.created
-        # A merge, and its rollback, give the same stream a new creation time.
-        self._is_other = self._is_new and all(one.previous > born for one in restores)
+        # A merge, and its rollback, give the stream another creation time: a new one, or that of the backup.
+        self._is_other = 0 < born < (restores[0].previous if restores else now.created)
         self._replaced = self._is_new or self._gained or self._noted or bool(restores)
         # After a merge has created the stream, its messages can have other sequences than in the backup.
         reused = now.messages and now.first_seq <= before.last_seq and now.first_ts > before.end_ns

@@ -203,7 +203,7 @@ def test_what_accepts_a_purge(accepted, is_quiet):
 def test_a_saved_state_cannot_tell_compaction_from_a_purge():
     bucket = now(stream="KV_b", subjects=50, traits=traits_of({"max_msgs_per_subject": 1}))
     found = losses.find_losses([dataclasses.replace(bucket, messages=5, subjects=5)], [], [Earlier(bucket, 2000.0)])
-    assert found == ([], {("APP", "KV_b"): "overwrites"})
+    assert found == ([], {("APP", "KV_b"): "overwrites"}, {})
 
 
 def test_accepted_purges_cover_no_other_loss():

@@ -45,7 +45,7 @@ def restores_since(before: State, backup: str, merges: Merges) -> list[Restore]:
             previous=one.previous,
             obsolete=one.obsolete,
         )
-        for one in merges
+        for one in sorted(merges, key=lambda one: one.at)
         if one.at > before.seen_ns
     ]
 

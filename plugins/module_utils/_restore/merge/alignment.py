@@ -54,18 +54,17 @@ class Alignment:
         self._pass(last)
 
     async def _after_twins(self, batch: Batch) -> Batch:
-        """Skip all up to the last twin at the current shift. Shifts never decrease, so a binary search finds it."""
-        common = batch.among(
-            self._held.between(batch.first + self._shift, batch.last + self._shift).moved(-self._shift)
-        )
+        """Skip all up to the last twin at the least shift. Shifts never decrease, so a binary search finds it."""
+        shift = self._least
+        common = batch.among(self._held.between(batch.first + shift, batch.last + shift).moved(-shift))
         low, high = 0, len(common)
         while low < high:
             middle = (low + high + 1) // 2
             sequence, time = common.stamp(middle - 1)
-            live = await self._js.message(self._stream, sequence + self._shift, payload=False)
+            live = await self._js.message(self._stream, sequence + shift, payload=False)
             low, high = (middle, high) if live and parse_ns(live.time) == time else (low, middle - 1)
         if low:
-            self._add_twin(common.stamp(low - 1)[0], self._shift)
+            self._add_twin(common.stamp(low - 1)[0], shift)
         return batch.between(self._placed + 1, batch.last)
 
     async def _place(self, batch: Batch) -> Batch:
@@ -94,9 +93,9 @@ class Alignment:
         self._passed = self.twin = sequence + shift
 
     def _pass(self, last: int) -> None:
-        """Pass live messages that the backup lacks. The placed ones must end before them."""
+        """Pass live messages that the backup lacks. The placed ones must end before them, so they keep no gap."""
         own = self._held.between(self._passed + 1, last)
-        if own and self._placed > self._anchor and own.first <= self._placed + self._shift:
+        if own and self._placed > self._anchor:
             self.fits = self.fits and own.first > self._placed + self._least
             self._steps[self._anchor] = self._shift = self._least
         self._passed = max(self._passed, last)

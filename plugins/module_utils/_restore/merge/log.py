@@ -55,6 +55,10 @@ def _in_safety_backups(job: RestoreJob) -> list[MergeRecord]:
     return [record for note in notes for record in merge_log.of_backup(note.path).read()]
 
 
+def _known_records(job: RestoreJob) -> list[MergeRecord]:
+    return [*_log(job).read_if_possible(), *_in_safety_backups(job)]
+
+
 def earlier_merges(js: JetStream, job: RestoreJob, info: StreamInfo) -> Merges:
     """The merges and rollbacks that made the live stream, newest first. Raises BackupError and UnreadableError."""
     own = target(js, job)
@@ -91,13 +95,13 @@ async def hidden_loss(job: RestoreJob, info: StreamInfo) -> str:
     def read(_stop: object) -> tuple[Manifest | None, Merges]:
         newest = other_set(repository, LATEST, (job.name,))
         with contextlib.suppress(BackupError):
-            return newest and load_manifest(os.path.join(newest.path, job.name)), _log(job).read_if_listed()
+            return newest and load_manifest(os.path.join(newest.path, job.name)), _known_records(job)
         return None, ()
 
     manifest, records = await in_thread(read)
     if manifest is None or (newest := merge_log.backup_id(manifest)) == id_of(job.backup):
         return ""
-    verdict = await judge_live(job.replaced.session, manifest, info, (*records, *_in_safety_backups(job)))
+    verdict = await judge_live(job.replaced.session, manifest, info, records)
     return newest if verdict.protects else ""
 
 
@@ -158,7 +162,7 @@ async def note_empty_merge(job: RestoreJob, info: StreamInfo, obsolete: int) -> 
     if not (manifest and _is_complete(job) and job.name == job.backup.stream):
         return False
     with contextlib.suppress(OSError, NatsError, StoreError):
-        records = await in_thread(lambda _stop: _log(job).read_if_listed())
+        records = await in_thread(lambda _stop: _known_records(job))
         logged = restores_since(state_of(manifest), id_of(job.backup), logged_merges(session, state_of(info), records))
         if any(one.complete and one.obsolete >= obsolete for one in logged):
             return False
