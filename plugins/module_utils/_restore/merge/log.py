@@ -93,9 +93,9 @@ async def hidden_loss(job: RestoreJob, info: StreamInfo) -> str:
         return ""
 
     def read(_stop: object) -> tuple[Manifest | None, Merges]:
-        newest = other_set(repository, LATEST, (job.name,))
-        with contextlib.suppress(BackupError):
-            return newest and load_manifest(os.path.join(newest.path, job.name)), _known_records(job)
+        if newest := other_set(repository, LATEST, (job.name,)):
+            with contextlib.suppress(BackupError):
+                return load_manifest(os.path.join(newest.path, job.name)), _known_records(job)
         return None, ()
 
     manifest, records = await in_thread(read)
