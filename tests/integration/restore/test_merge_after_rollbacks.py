@@ -83,6 +83,17 @@ def test_an_older_backup_from_a_copy_hides_none_either(account, how):
     assert protected(account.night()) == [newer]
 
 
+@pytest.mark.parametrize("account", ["V2"], indirect=True)
+def test_an_object_store_gets_the_record_of_the_hidden_loss(account):
+    store = {**account.endpoint.connection(), "path": f"file://{account.home}/store/APP"}
+    account.night = lambda: works("jetstream_account_backup", {**store, "sets": True})
+    sets, everything = rollbacks(account, (8, 5))
+    for number, name in enumerate(sets):
+        works("jetstream_account_restore", account.args(**store, set=name, safety_path=f"{account.home}/host{number}"))
+        assert protected(account.night()) == sets[number + 1 :]
+    assert contents(account) == everything
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("account", ["V2"], indirect=True)
 @pytest.mark.parametrize("order", list(itertools.permutations(range(3))), ids=str)
