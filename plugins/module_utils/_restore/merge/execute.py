@@ -192,8 +192,7 @@ class MergeExecution(_Merging):
             stored = await to_its_end(functools.partial(Stored, saved, saved.data, Selection()))
             corrupt = Ranges()
             if self._is_corrupt or corruption(saved.suspicion):
-                corrupt = await to_its_end(functools.partial(stored.lacking, held))
-                self.live.note_corrupt(corrupt)
+                corrupt = await self.live.unreadable(js, await to_its_end(functools.partial(stored.lacking, held)))
             held, recopied = held.without(corrupt), plan.question.recopied
             copies = held.between(recopied.last + 1, saved.up_to) if recopied else None
             if recopied and copies:

@@ -52,11 +52,13 @@ class MergedStream(ReplacedStream):
         """Without replicas, no server can read a corrupt message, so the merge takes nothing away."""
         return replicas_of(t.cast("StreamInfo", self.old).config) == 1
 
-    def note_corrupt(self, sequences: Ranges) -> None:
-        """Warn of live messages that the safety backup lacks, unless taking it has done so."""
-        if sequences and not any(one.kind == "backup_suspect" for one in self.notes):
+    async def unreadable(self, js: JetStream, lacking: Ranges) -> Ranges:
+        """Those of the messages that the safety backup lacks which the server cannot read either. Warns of them."""
+        found = Ranges.of([one for one in lacking.each() if not await js.message(self.stream, one, payload=False)])
+        if found and not any(one.kind == "backup_suspect" for one in self.notes):
             messages = t.cast("Backup", self.saved).state.messages
-            self.notes.append(Suspicion.about("damaged", sequences, messages).sentence(self.stream))
+            self.notes.append(Suspicion.about("damaged", found, messages).sentence(self.stream))
+        return found
 
     def _cluster(self, js: JetStream) -> str:
         return place_of(js)
