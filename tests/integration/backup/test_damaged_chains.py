@@ -141,12 +141,14 @@ def test_a_merge_into_the_damaged_stream(make_server: MakeServer, tmp_path: Path
 
 
 @both
-@pytest.mark.parametrize("size", [100, 20_000], ids=["small", "incremental safety backup"])
+@pytest.mark.parametrize(
+    ("size", "limit"), [(100, -1), (20_000, -1), (100, COUNT // 3)], ids=["small", "large", "full subjects"]
+)
 def test_a_merge_returns_a_corrupt_message_too(
-    make_server: MakeServer, tmp_path: Path, version: str, size: int
+    make_server: MakeServer, tmp_path: Path, version: str, size: int, limit: int
 ) -> None:
     server, path = make_server(version=version), tmp_path / "ONE"
-    fill(server, COUNT, size=size)
+    fill(server, COUNT, size=size, max_msgs_per_subject=limit)
     whole = oracle.dump(server, "ONE")
     rounds.backup_stream(server, path, "ONE")
     server.stop()

@@ -87,7 +87,8 @@ class Choice:
 class Question:
     """What to choose for. `info`: the live stream, with the configuration that it will have. `held`: its sequences.
 
-    `wanted`: whether a queue would keep a message. `within`: no other messages return.
+    `wanted`: whether a queue would keep a message. `within`: no other messages return. `corrupt`: sequences
+    that `held` lacks, although the server still counts them.
     """
 
     stored: Stored
@@ -97,6 +98,7 @@ class Question:
     wanted: Test
     recopied: Recopied | None = None
     within: Ranges | None = None
+    corrupt: Ranges = dataclasses.field(default_factory=Ranges)
 
 
 def has_limits(config: Json) -> bool:
@@ -278,6 +280,8 @@ class _Chooser:
             return None
         # One table has first the live messages of each subject, and then the missing ones too.
         counts = await self._live_subjects()
+        if self._question.corrupt:
+            await in_thread(lambda stop: self._drop_corrupt(counts, stop))
         live = array("Q", counts.values())
         await in_thread(lambda stop: self._add_subjects(counts, missing.sequences, stop))
         all_later, bucket = not self._shared, self._info.name.startswith(BUCKETS)
@@ -337,6 +341,10 @@ class _Chooser:
         for at in range(0, len(filters) if self._question.held else 0, _AT_ONCE):
             await asyncio.gather(*map(count, filters[at : at + _AT_ONCE]))
         return found
+
+    def _drop_corrupt(self, counts: collections.Counter[bytes], stop: Stop) -> None:
+        for batch in self._stored.batches(stop, self._question.corrupt):
+            counts -= collections.Counter(batch.subjects)
 
     def _add_subjects(self, counts: collections.Counter[bytes], missing: Ranges, stop: Stop) -> None:
         """Count the missing messages of the subjects in `counts`, and of those that can exceed the limit alone."""

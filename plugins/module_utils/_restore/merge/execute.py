@@ -200,8 +200,9 @@ class MergeExecution(_Merging):
             if copies or corrupt or (has_limits(plan.config) and info.last_seq != plan.question.info.last_seq):
                 own = dataclasses.replace(info, config=plan.config)
                 # The backup can have intact copies of the messages that the server cannot read.
-                within = plan.returning.joined(plan.history.shared(corrupt))
-                question = dataclasses.replace(plan.question, info=own, held=held, within=within)
+                corrupt = plan.history.shared(corrupt)
+                within = plan.returning.joined(corrupt)
+                question = dataclasses.replace(plan.question, info=own, held=held, within=within, corrupt=corrupt)
                 choice = plan.choice.narrowed(await choose_messages(js, question))
                 plan = dataclasses.replace(plan, question=question, choice=choice)
                 guards.require_consent(plan, self._job)
