@@ -113,6 +113,7 @@ class Truth:
         """The printed commands have run. After several incidents, they may have left another one's loss."""
         if len(self.incidents) == 1 or not self._causes.keys() & (self._ever_held | self.saved.messages):
             self.accept()
+        self.saved = Seen()  # a whole restore accepts the loss of what no backup has
 
     def accept(self) -> None:
         self._wanted, self._causes = self.live.messages, {}

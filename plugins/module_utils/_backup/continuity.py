@@ -10,13 +10,14 @@ import asyncio
 import bisect
 import contextlib
 import dataclasses
+import itertools
 import typing as t
 
 from .._base.threads import in_thread
 from .._nats.api import JetStream
 from .._nats.deleted import stream_and_deleted
 from .._nats.errors import ConnectionLostError, NatsError
-from .._nats.listing import subject_pages
+from .._nats.listing import AT_ONCE, subject_pages
 from .._nats.model import ConsumerInfo, StreamInfo
 from .._nats.search import around
 from .._nats.session import Session
@@ -26,7 +27,7 @@ from .._repository.checks.evidence import FindOverlap, Stored, is_urgent, is_wor
 from .._repository.local import merge_log
 from .._repository.manifest import Manifest
 from .._snapshot.states import Durable, State, time_ns
-from .._snapshot.verdict import Counts, Evidence, Kind, Overlap, Question, Verdict, judge
+from .._snapshot.verdict import NEED_BACKUP, Counts, Evidence, Kind, Overlap, Question, Verdict, judge
 
 
 def logged_merges(session: Session, now: State, records: merge_log.Merges) -> merge_log.Merges:
@@ -67,26 +68,36 @@ async def judge_live(
     evidence = Evidence(state.read_ns, restores, known, kept_running=served_backup(session.js, backup))
     verdict = judge(before, state, evidence)
     has_signs = verdict.replaced or (is_urgent(verdict, evidence) if for_purges else verdict.protects)
-    stored = Stored.at(before, path) if path and (has_signs or Question.KEYS in always) else None
+    stored = Stored.at(before, path) if path else None
     can_read = stored is not None and is_worth_reading(before, urgent=False)
-    if not any(has_signs or (one in always and (can_read or one is not Question.KEYS)) for one in verdict.wants):
+    skipped = frozenset() if has_signs else NEED_BACKUP.difference(always if can_read else ())
+    if not any(has_signs or one in always for one in verdict.wants - skipped):
         return verdict
     with contextlib.suppress(NatsError):  # a backup that is taken must still be committed
-        return judge(before, state, await session.run(lambda js: with_answers(js, before, state, evidence, stored)))
+        found = await session.run(lambda js: with_answers(js, before, state, evidence, stored, skipped))
+        return judge(before, state, found)
     return verdict
 
 
-async def with_answers(js: JetStream, before: State, now: State, evidence: Evidence, stored: Stored | None) -> Evidence:
+async def with_answers(
+    js: JetStream,
+    before: State,
+    now: State,
+    evidence: Evidence,
+    stored: Stored | None,
+    skipped: t.Iterable[Question] = (),
+) -> Evidence:
     """The evidence with the answers that the verdict wants, where they can be had. Raises ConnectionLostError."""
-    asked: set[Question] = set()
+    asked = set(skipped)
     while wanted := (verdict := judge(before, now, evidence)).wants - asked:
         asked.add(question := min(wanted, key=lambda one: one.value))
         try:
-            if question is not Question.KEYS:
+            if question not in NEED_BACKUP:
                 found = await _overlap(js, before, now, counted=question is Question.COUNT)
                 evidence = evidence._replace(overlap=found or evidence.overlap)
             elif stored and is_worth_reading(before, urgent=is_urgent(verdict, evidence)):
-                evidence = await _with_keys(js, stored, now, evidence)
+                read = _with_keys if question is Question.KEYS else _with_reverted
+                evidence = await read(js, stored, now, evidence)
         except ConnectionLostError:
             raise
         except NatsError:
@@ -127,6 +138,23 @@ async def _with_keys(js: JetStream, stored: Stored, now: State, evidence: Eviden
     # Keys expire while they are listed.
     at_ns = time_ns((await js.stream_info(now.stream)).server_now())
     return evidence._replace(keys=await in_thread(lambda _stop: stored.keys(now, subjects, at_ns)))
+
+
+async def _with_reverted(js: JetStream, stored: Stored, now: State, evidence: Evidence) -> Evidence:
+    if evidence.overlap is None:
+        return evidence
+    end_ns, slots = evidence.overlap.last_ns, asyncio.Semaphore(AT_ONCE)
+    absent = await in_thread(lambda _stop: stored.latest(end_ns, evidence.at_ns))
+    if absent is None:
+        return evidence
+
+    async def has_older(subject: str) -> bool:
+        async with slots:
+            first = await js.message(now.stream, 1, next_of=subject, payload=False)
+        return first is not None and time_ns(first.time) <= end_ns
+
+    found = await asyncio.gather(*map(has_older, absent))
+    return evidence._replace(reverted=sum(itertools.compress(absent.values(), found)))
 
 
 def live_overlap(session: Session) -> FindOverlap:

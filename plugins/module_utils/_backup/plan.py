@@ -37,7 +37,7 @@ from .._repository.local.vanished import purge_note
 from .._repository.manifest import Manifest
 from .._repository.writer import PreviousBackups
 from .._snapshot.states import time_ns
-from .._snapshot.verdict import Kind, Question
+from .._snapshot.verdict import NEED_BACKUP, Kind, Question
 from .continuity import judge_live, logged_merges
 from .options import BackupOptions
 from .preflight import (
@@ -235,7 +235,7 @@ async def _compared(
     guards = options.replaces and not options.force
     # An incremental backup checks the end by itself, and the run does that for a set after the transfer. Continuous
     # backups leave purges to the timeline: listing a large bucket takes longer than an interval.
-    always = [*([Question.END] if guards else ()), *(() if options.is_interval else [Question.KEYS])]
+    always = [*([Question.END] if guards else ()), *(() if options.is_interval else NEED_BACKUP)]
     verdict = await judge_live(
         session,
         before,
@@ -258,9 +258,8 @@ async def _compared(
         )
     is_purged = verdict.kind is Kind.PURGED and verdict.is_loss and (verdict.may_mask_loss or not options.is_interval)
     purged = (purge_note(name, verdict),) if is_purged else ()
-    source = dataclasses.replace(
-        source, merged=verdict.merged, unproven=verdict.kind is Kind.UNKNOWN, notes=(*source.notes, *purged)
-    )
+    unproven = verdict.kind is Kind.UNKNOWN or verdict.reverted
+    source = dataclasses.replace(source, merged=verdict.merged, unproven=unproven, notes=(*source.notes, *purged))
     if verdict.merged or verdict.is_certain:
         return source  # a merge has said which consumers get messages again
     if not info.state.messages or parse_ns(info.state.first_ts) > max(

@@ -44,7 +44,7 @@ class Source:
     """A stream to back up, as the server shows it. `consumers` is `None` if they are not backed up.
 
     `held`: the backup gets exactly these consumers and positions, however far they have come when it is taken.
-    `merged`: a merge has rewritten the stream since its earlier backup. `unproven`: the verdict on it is unknown.
+    `merged`: a merge has rewritten the stream since its earlier backup. `unproven`: it may not continue that.
     """
 
     info: StreamInfo

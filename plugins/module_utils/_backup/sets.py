@@ -353,6 +353,7 @@ class SetBackup(AccountBackup):
                 return judge(state_of(manifest), None, Evidence(time_ns(self._moment)))
             is_purged = saved is not None and any(note.kind == "stream_purged" for note in saved.warnings)
             always = [*([Question.END] if saved else ()), *([Question.KEYS] if is_purged else ())]
+            always += [Question.REVERTED] if saved and not self._is_interval else []
             # The plan has looked into a purge. Doing that again matters only if it may protect the set.
             for_purges = is_purged or (known is not None and not self._is_interval)
             log = logs.merges(stream)

@@ -22,6 +22,7 @@ import enum
 import functools
 import typing as t
 
+from .._nats.model import BUCKETS
 from .purges import Removal, removal
 from .removal import Rules
 from .states import CLOCKS_NS, State, on_conflict_for
@@ -50,8 +51,14 @@ class Question(enum.Enum):
     #: An `Overlap` without the counts. It usually takes one request.
     END = enum.auto()
     COUNT = enum.auto()
-    #: `Keys`. The backup has to be read.
+    #: How many of the earlier state's last messages are absent, although an older one with their subject is there.
+    REVERTED = enum.auto()
+    #: `Keys`.
     KEYS = enum.auto()
+
+
+#: For these, the backup has to be read.
+NEED_BACKUP = frozenset((Question.REVERTED, Question.KEYS))
 
 
 class Counts(t.NamedTuple):
@@ -119,6 +126,7 @@ class Evidence(t.NamedTuple):
     known: Kind | None = None
     released: bool = False
     overlap: Overlap | None = None
+    reverted: int | None = None
     keys: Keys | None = None
     earlier: t.Sequence[State] = ()
     kept_running: bool = False
@@ -139,6 +147,8 @@ class Verdict:
     #: Sequences of the earlier state hold other messages, or the last sequence has decreased.
     reused: bool = False
     behind: bool = False
+    #: Only older revisions of its keys show that. To an incremental backup, it looks like deletions.
+    reverted: bool = False
     #: The stream has messages, and begins like the earlier state, as after a point-in-time restore.
     same_start: bool = False
     #: A replicated stream is an older copy of the earlier state. Its servers' meta group is then as old.
@@ -218,6 +228,9 @@ class _Case:
     def verdict(self) -> Verdict:
         before, now = self._before, self._now
         reused, behind = self._is_reused(), self._new < 0
+        if reverted := reused is False and not behind and self._has_reverted():
+            # A merge also returns an old revision, if the later ones were purged or compacted.
+            reused = None if self._is_merged() else True
         oldest = now.first_ts if now.messages else now.last_ts
         # A new mirror fills with old messages.
         has_history = 0 < oldest <= max(before.last_ts, before.seen_ns - CLOCKS_NS)
@@ -237,6 +250,7 @@ class _Case:
             on_conflict="merge" if can_merge else on_conflict_for(now, before),
             reused=bool(reused),
             behind=behind,
+            reverted=reverted,
             same_start=bool(now.messages) and not self._other_start,
             stale_replica=is_stale and behind and now.last_seq > 0,
             descends=found.kind is not Kind.RECREATED and (has_history or is_own or not self._is_other),
@@ -309,6 +323,25 @@ class _Case:
         if end is None or not end.next_ns or end.next_seq > before.last_seq or now.traits.mirror:
             return False
         return self._is_later(end.next_ns) or end.next_seq == before.last_seq
+
+    def _has_reverted(self) -> bool:
+        """Whether keys have older revisions again. One busy key can overwrite every other trace of a rollback."""
+        evidence = self._evidence
+        is_safe = self._is_logged or evidence.released or (evidence.kept_running and not self._replaced)
+        if is_safe or self._same_end or not (self._has_revisions and self._retained and self._survives):
+            return False
+        if (end := self._end()) and not 0 < end.last_ns < self._before.last_ts:
+            return False
+        if evidence.reverted is None:
+            self._wants.add(Question.REVERTED)
+        return bool(evidence.reverted)
+
+    @property
+    def _has_revisions(self) -> bool:
+        """Whether a subject always loses its oldest messages first. Buckets deny the deletion of single ones."""
+        traits = self._now.traits
+        is_last_only = traits.rules is not None and traits.rules.max_msgs_per_subject == 1
+        return not traits.queue and (is_last_only or self._now.stream.startswith(BUCKETS))
 
     def _hides_rollback(self) -> bool | None:
         """For a stream that has gained old messages. A rollback leaves no sequences for those of the earlier state."""
@@ -419,8 +452,13 @@ class _Case:
             return False if went.purged > self._new else None
         absent = before.messages - counts.messages
         if absent <= 0:
+            # Messages of another backup, or older revisions, can make up for the absent ones.
             is_mixed = self._ends_otherwise() or any(one.is_merge and not one.own for one in self._evidence.restores)
-            return None if is_mixed and end.last_ns != before.last_ts else end.next_seq > before.last_seq
+            return (
+                None
+                if (is_mixed or self._has_revisions) and end.last_ns != before.last_ts
+                else end.next_seq > before.last_seq
+            )
         # The stream can have removed restored messages by itself. But each of them needs a reason.
         if self._is_bucket:
             keys = self._keys()

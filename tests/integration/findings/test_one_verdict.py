@@ -192,6 +192,29 @@ def test_a_loss_is_reported_until_it_is_undone(make_server, tmp_path, name, step
 
 
 @pytest.mark.parametrize("mode", ["full", "incremental"])
+@pytest.mark.parametrize("name", ["KV_b", "KV_h"])
+def test_a_busy_key_hides_no_rollback_of_the_others(make_server, tmp_path, name, mode):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name, mode)
+    scene.server.stop()
+    shutil.copytree(scene.server.store, tmp_path / "later disk")
+    scene.server.start()
+    scene.write(range(5, 10))
+    scene.first, original = scene.night()["set"], scene.contents()
+    shutil.rmtree(tmp_path / "old disk")
+    (tmp_path / "later disk").rename(tmp_path / "old disk")
+    scene.play("old_disk hot_key")
+    later = {one for one in scene.contents() if one[0].endswith(".hot")}
+    for _night in range(2):
+        assert [one["id"] for one in scene.findings()] == ["stream_recreated"]
+        scene.publish("OTHER", 1)
+        assert ([one["set"] for one in scene.night()["vanished"]], scene.keeps_first()) == ([scene.first], True)
+    (event,) = scene.open_losses()
+    scene.restore(before=event["recovery_point"], streams=[name], on_conflict=event["on_conflict"])
+    assert (scene.contents(), scene.findings(), scene.night()["vanished"]) == (original | later, [], [])
+    assert (scene.findings(), scene.open_losses()) == ([], [])
+
+
+@pytest.mark.parametrize("mode", ["full", "incremental"])
 @pytest.mark.parametrize(("name", "steps"), ROUTINES, ids=named)
 def test_routine_is_quiet(make_server, tmp_path, name, steps, mode):
     scene = Scene(make_server(), "directory", tmp_path).begin(name, mode)

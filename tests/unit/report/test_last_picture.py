@@ -95,7 +95,7 @@ def test_the_latest_accepted_loss_of_each_stream_lasts() -> None:
         "AID > GONE @ 0 @ 1970-01-01T00:01:39Z",
         "AID > S @ 5 @ 1970-01-01T00:00:30Z",
         "AID > T @ 7 @ 1970-01-01T00:01:39Z",
-        "AID > T @ purges @ 1970-01-01T00:01:39Z",
+        "AID > T @ purges 0 @ 1970-01-01T00:01:39Z",
     ]
     content = base64.b64encode(json.dumps({"given_up": lasting}).encode()).decode()
     assert given_up.to_keep(given_up.restored_by([{"content": content}]), {**CLUSTER, "taken": 999}) == lasting

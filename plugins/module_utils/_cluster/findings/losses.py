@@ -16,7 +16,7 @@ import typing as t
 from ..._base.paths import account_of, is_account_id, is_transient
 from ..._base.text import count, sequences
 from ..._snapshot.states import CLOCKS_NS, Key, State, on_conflict_for
-from ..._snapshot.verdict import Evidence, Kind, Question, Verdict, judge
+from ..._snapshot.verdict import NEED_BACKUP, Evidence, Kind, Question, Verdict, judge
 from .. import commands
 from ..accounts import AccountIndex
 from ..picture.holdings import moment
@@ -185,7 +185,7 @@ def _doubt(compared: _Loss) -> str:
     if verdict.is_loss:
         # The count of an accepted purge falls if its keys are written again, or by ordinary removal.
         return verdict.removal.cause if _purged_since(compared, math.inf) else ""
-    return verdict.hidden_by or (NOT_COMPARED if verdict.wants - {Question.KEYS} else "")
+    return verdict.hidden_by or (NOT_COMPARED if verdict.wants - NEED_BACKUP else "")
 
 
 def _purged_since(loss: _Loss, time: float) -> int:

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import typing as t
 
@@ -30,6 +31,8 @@ FindOverlap = t.Callable[[State], t.Optional[Overlap]]
 _SMALL, _LARGE = 2 << 20, 2 << 30
 # Each key takes about 60 bytes of memory.
 _MOST_KEYS = 2_000_000
+# Each subject of so many messages costs a request.
+_MOST_LATEST = 500
 _UNREADABLE = (BackupError, FormatError, StoreError, OSError)
 
 
@@ -117,6 +120,16 @@ class Stored(t.NamedTuple):
                     is_gone = is_marker(one.header) or any(each.expired(one, at_ns) for each in rules)
                     has_value[hash(subject)] = not is_gone
             return Keys(vanished := sum(has_value.values()), len(has_value) - vanished)
+        return None
+
+    def latest(self, after_ns: int, at_ns: int) -> collections.Counter[str] | None:
+        """How many of its messages after a time each subject has, without expired ones. Only for the last subjects."""
+        rules, found = self.state.traits.rules, collections.deque[str](maxlen=_MOST_LATEST)
+        with contextlib.suppress(*_UNREADABLE):
+            for batch in self._batches():
+                later = batch.during(after_ns + 1, None).messages(payloads=False)
+                found.extend(one.subject for one in later if not (rules and rules.expired(one, at_ns)))
+            return collections.Counter(found)
         return None
 
     def answer(self, question: Question, earlier: Stored, evidence: Evidence) -> Evidence:

@@ -35,7 +35,7 @@ from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.repository import Repository
 from ..._snapshot.removal import Rules
 from ..._snapshot.states import CLOCKS_NS, time_ns
-from ..._snapshot.verdict import Kind
+from ..._snapshot.verdict import Kind, Question
 from ..._store.place import StoreError
 from ..job import RestoreJob
 from .resume import other_set, repository_of, set_of
@@ -92,16 +92,17 @@ async def hidden_loss(job: RestoreJob, info: StreamInfo) -> str:
     if repository is None:
         return ""
 
-    def read(_stop: object) -> tuple[Manifest | None, Merges]:
-        if newest := other_set(repository, LATEST, (job.name,)):
+    def read(_stop: object) -> tuple[str, Manifest | None, Merges]:
+        if latest := other_set(repository, LATEST, (job.name,)):
             with contextlib.suppress(BackupError):
-                return load_manifest(os.path.join(newest.path, job.name)), _known_records(job)
-        return None, ()
+                return (path := os.path.join(latest.path, job.name)), load_manifest(path), _known_records(job)
+        return "", None, ()
 
-    manifest, records = await in_thread(read)
+    path, manifest, records = await in_thread(read)
     if manifest is None or (newest := merge_log.backup_id(manifest)) == id_of(job.backup):
         return ""
-    verdict = await judge_live(job.replaced.session, manifest, info, records)
+    always = (Question.END, Question.REVERTED)
+    verdict = await judge_live(job.replaced.session, manifest, info, records, path=path, always=always)
     return newest if verdict.protects else ""
 
 
