@@ -123,10 +123,7 @@ def test_a_flipped_bit_makes_the_backup_suspect(make_server: MakeServer, tmp_pat
     if kind == "missing":
         assert any("3 of 300 messages" in text for text in drill["differences"]), drill["differences"]
     else:
-        assert drill["differences"] == [
-            "messages: 3 backed-up messages are missing (sequences 100-101, 250)",
-            f"messages: {result['suspect']['text']}",
-        ]
+        assert drill["differences"] == [f"message {number}: not restored" for number in (100, 101, 250)]
     other = make_server(version=version)
     for status in ("created", "unchanged"):
         restored = rounds.restore_stream(other, tmp_path / "ONE")
