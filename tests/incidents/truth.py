@@ -88,6 +88,9 @@ class Truth:
         self._see(seen)
         gone = self.keep(before.messages | seen.messages) & before.messages - seen.messages
         self._causes.update(dict.fromkeys(before.messages - seen.messages, cause))
+        if before.unreadable and not seen.unreadable and cause.startswith("purge"):
+            # The purge would have taken the corrupt messages even if they were intact.
+            self._causes.update({one: cause for one, earlier in self._causes.items() if earlier == "flip_bit"})
         if always or gone or seen.messages - before.messages or seen.last_seq != before.last_seq:
             self.incidents.append(cause)
         return gone & self._wanted
