@@ -73,6 +73,25 @@ def test_a_backup_that_missed_the_corruption_replaces_no_earlier_one(make_server
     assert pruned(path) & {older, good} == {good}
 
 
+@pytest.mark.parametrize("version", [V1, V2])
+def test_the_advice_leads_from_a_suspect_backup_to_the_intact_one(
+    make_server: MakeServer, tmp_path: Path, version: str
+) -> None:
+    server, path = make_server(version=version), tmp_path / "APP"
+    fill(server, 50)
+    good = grow_and_back_up(server, path)["set"]
+    corrupt(server, 7)
+    suspect = grow_and_back_up(server, path)["set"]
+    rounds.ask(server, "STREAM.PURGE.ONE")
+    followed = []
+    for _step in range(3):
+        found = run_module("jetstream_cluster_info", {**server.connection(), "backups": [str(path)]})["findings"]
+        for backup in (Path(one["backup"]) for one in found if one.get("on_conflict")):
+            followed.append(backup.parent.name)
+            rounds.restore_stream(server, backup, on_conflict="merge")
+    assert (followed, readable(server, 52)) == ([suspect, good], set(range(1, 53)))
+
+
 def in_own_block(make_server: MakeServer) -> Server:
     """Later blocks keep the last sequence after an index rebuild, so the loss does not look like a rollback."""
     server = make_server(version=V2)

@@ -156,7 +156,7 @@ def test_a_backup_that_was_taken_after_the_loss() -> None:
     late = Earlier(other, 3000.0, "/r/APP/20261128T000000Z/S")
 
     def older(key: object, test: Any) -> Earlier | None:
-        return next((one for one in (late, BACKUP) if test(one.state)), None)
+        return next((one for one in (late, BACKUP) if test(one)), None)
 
     (found,) = find_losses([other], [late], [PICTURE], older=older)
     assert (found.id, found.backup) == ("stream_recreated", BACKUP.path)
@@ -257,7 +257,7 @@ def test_older_evidence_does_not_count_once_a_backup_shows_the_queue_drained():
     busy, drained = Earlier(now(created=7), 500.0, BACKUP.path), Earlier(DRAINED, 1000.0, BACKUP.path)
 
     def older(_key, test):
-        return next((one for one in (drained, busy) if test(one.state)), None)
+        return next((one for one in (drained, busy) if test(one)), None)
 
     saved = Earlier(busy.state, 400.0, proves=True)
     assert words(*find_losses([EMPTY], [drained], [saved], older=older)) == ["stream_reset"]

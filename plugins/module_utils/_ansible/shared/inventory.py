@@ -50,6 +50,7 @@ from ..._repository.local import merge_log
 from ..._repository.local.directory import looks_like_backup, normal_path, os_errors
 from ..._repository.local.sets import LATEST, BackupSet, sets_of
 from ..._repository.manifest import Manifest, load_manifest
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import Key, State, of_backup
 from ..argspec import ACCOUNTS, OPENS, ArgumentSpec
 from ..module import Context
@@ -393,6 +394,7 @@ def of_manifest(manifest: Manifest, path: str, directory: str) -> KnownBackup:
         merge_log.backup_id(manifest),
         merge_log.place_in(manifest),
         directory=directory,
+        corrupt=manifest.suspect.corrupt if manifest.suspect else Ranges(),
     )
 
 
@@ -463,7 +465,7 @@ def older_backups(found: t.Sequence[History], accounts: AccountIndex) -> Older:
         for history in sorted(found, key=lambda one: -one.sets[-1].finished_ns if one.sets else 0)
     }
 
-    def older(key: Key, test: t.Callable[[State], bool]) -> Earlier | None:
+    def older(key: Key, test: t.Callable[[Earlier], bool]) -> Earlier | None:
         account, stream = key
         for history, own in owners.items():
             if "" not in own and account not in own:
@@ -472,7 +474,7 @@ def older_backups(found: t.Sequence[History], accounts: AccountIndex) -> Older:
                 if account != accounts.of_stored(known.account):
                     break
                 earlier = dataclasses.replace(known, account=account).earlier()
-                if test(earlier.state):
+                if test(earlier):
                     return earlier
         return None
 

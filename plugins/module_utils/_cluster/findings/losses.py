@@ -15,6 +15,7 @@ import typing as t
 
 from ..._base.paths import account_of, is_account_id, is_transient
 from ..._base.text import count, sequences
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import CLOCKS_NS, Key, State, on_conflict_for
 from ..._snapshot.verdict import NEED_BACKUP, Evidence, Kind, Question, Verdict, judge
 from .. import commands
@@ -37,6 +38,7 @@ class Earlier:
     `taken`: seconds since the epoch. `proves`: it is a picture, and the backups before it showed no loss then.
     `recovery_point`: set if only the timeline shows a loss after it, and no backup run has protected it.
     `is_rough`, `extent`: as for that event. `lost_by`: the time of the backup after it.
+    `corrupt`: the sequences that the state counts, but the backup lacks.
     """
 
     state: State
@@ -48,6 +50,7 @@ class Earlier:
     is_rough: bool = False
     extent: int = 0
     lost_by: float = 0
+    corrupt: Ranges = dataclasses.field(default_factory=Ranges)
 
     @property
     def protected(self) -> bool:
@@ -68,12 +71,12 @@ class Earlier:
 
 
 class Older(t.Protocol):
-    """Finds the newest backup of a stream, in any set, whose state satisfies a test."""
+    """Finds the newest backup of a stream, in any set, that satisfies a test."""
 
-    def __call__(self, key: Key, test: t.Callable[[State], bool]) -> Earlier | None: ...
+    def __call__(self, key: Key, test: t.Callable[[Earlier], bool]) -> Earlier | None: ...
 
 
-def _no_older(key: Key, test: t.Callable[[State], bool]) -> None:
+def _no_older(key: Key, test: t.Callable[[Earlier], bool]) -> None:
     """Where there are no sets."""
 
 
@@ -166,7 +169,7 @@ def find_losses(
                 backup = _best_backup(now, group, losses, older, at_ns)
                 found.append(_finding(now, group, backup, unlisted, accounts, compared=compared, merges=merges))
             continue
-        found += [] if key in unfinished else _possible_losses(now, unaccepted, losses, accounts)
+        found += [] if key in unfinished else _possible_losses(now, unaccepted, losses, older, accounts)
         current = [one for one in relevant if not one.earlier.recovery_point]
         if reset := [one.earlier for one in current if one.verdict.is_broken and not losses]:
             found.append(_reset(max(reset, key=lambda one: one.taken)))
@@ -270,7 +273,7 @@ def _best_backup(
     best = max(found, key=lambda one: (one in group, one.earlier.state.last_seq), default=None)
     if best:
         return best.earlier
-    return older(wanted.key, lambda one: is_related(one) and judge(one, now, Evidence(at_ns)).is_certain)
+    return older(wanted.key, lambda one: is_related(one.state) and judge(one.state, now, Evidence(at_ns)).is_certain)
 
 
 def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
@@ -301,7 +304,7 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
 
 
 def _possible_losses(
-    now: State | None, unaccepted: list[_Loss], losses: list[_Loss], accounts: AccountIndex
+    now: State | None, unaccepted: list[_Loss], losses: list[_Loss], older: Older, accounts: AccountIndex
 ) -> list[Finding]:
     """The warnings about one stream, each with the backup that has the messages."""
     chosen = [one for one in unaccepted if one.earlier.path]
@@ -313,14 +316,28 @@ def _possible_losses(
             # It has no messages that would tell a purge from compaction.
             chosen = [one for one in unaccepted if Question.KEYS not in one.verdict.wants]
     largest = sorted(chosen, key=lambda one: (-one.verdict.lost, -one.earlier.taken))[:_MOST_PER_STREAM]
-    return [_possible_loss(now, one, accounts) for one in sorted(largest, key=lambda one: -one.earlier.taken)]
+    largest.sort(key=lambda one: -one.earlier.taken)
+    return [_possible_loss(now, one, _holder(one, older), accounts) for one in largest]
 
 
-def _possible_loss(now: State | None, loss: _Loss, accounts: AccountIndex) -> Finding:
-    (backup, verdict), label, possible = loss, loss.earlier.state.label, _named_possible(loss)
+def _holder(loss: _Loss, older: Older) -> Earlier | None:
+    """The backup with the missing messages. After its own restore, those that it lacks are in an older one, if any."""
+    own = loss.earlier
+    if not (0 < loss.verdict.lost <= own.corrupt.count and any(one.complete for one in own.evidence.restores)):
+        return own if own.path else None
+
+    def has_them(one: Earlier) -> bool:
+        held = own.corrupt.between(one.state.first_seq, one.state.last_seq).without(one.corrupt)
+        return bool(held) and one.taken < own.taken and not _differ(one.state, own.state)
+
+    return older(own.state.key, has_them)
+
+
+def _possible_loss(now: State | None, loss: _Loss, backup: Earlier | None, accounts: AccountIndex) -> Finding:
+    verdict, label, possible = loss.verdict, loss.earlier.state.label, _named_possible(loss)
     accept = commands.accept_loss(label, release=False)
     remedy = f"If this was intentional, accept the loss: {accept}."
-    if not backup.path:
+    if backup is None:
         return Finding(possible.id, WARNING, (label,), f"{possible.detail} No backup contains them.", remedy)
     how = "merge" if now and now.traits.mergeable else verdict.on_conflict
     (restore,) = commands.restore_from(

@@ -17,6 +17,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
 from ..._nats.offline import ephemeral_among, is_generated
 from ..._nats.pages import Lister, read_names
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import Key, State
 from ..accounts import AccountIndex
 from ..findings.losses import Earlier
@@ -224,6 +225,8 @@ class KnownBackup:
     place: str = ""
     #: The name of its account's directory in a repository.
     directory: str = ""
+    #: As in `Earlier`.
+    corrupt: Ranges = dataclasses.field(default_factory=Ranges)
 
     def renamed(self, accounts: AccountIndex) -> KnownBackup:
         """The same with the display name of its account."""
@@ -232,7 +235,7 @@ class KnownBackup:
     def earlier(self) -> Earlier:
         """The same as a source for `find_losses`."""
         state = self.state or State(self.account, self.stream, last_seq=self.last_seq)
-        return Earlier(dataclasses.replace(state, account=self.account), self.taken, self.path)
+        return Earlier(dataclasses.replace(state, account=self.account), self.taken, self.path, corrupt=self.corrupt)
 
 
 def newest(backups: t.Iterable[KnownBackup]) -> list[KnownBackup]:

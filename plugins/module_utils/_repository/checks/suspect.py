@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
+import re
 import time
 import typing as t
 
@@ -34,6 +35,7 @@ UNKEEPABLE = 1 << 62
 _NAMED = 20
 # Ranges of them that are recorded.
 _MOST_RECORDED = 1_000
+_RANGE = re.compile("([0-9]{1,19})(?:-([0-9]{1,19}))?")
 # Seconds. Servers delete expired messages a little late, and their clocks can differ from ours.
 _CLOCK = 600.0
 
@@ -59,6 +61,12 @@ class Suspicion:
         """The suspicion about these messages."""
         named = (f"{a}" if a == b else f"{a}-{b}" for a, b in itertools.islice(sequences, _MOST_RECORDED))
         return cls(kind, sequences.count, of, tuple(named))
+
+    @property
+    def corrupt(self) -> Ranges:
+        """The known sequences of corrupt messages."""
+        named = filter(None, map(_RANGE.fullmatch, self.sequences if self.kind in _CORRUPTION else ()))
+        return Ranges.covering(sorted((int(one[1]), int(one[2] or one[1])) for one in named))
 
     @property
     def retry(self) -> bool:
