@@ -9,6 +9,7 @@ minor_changes:
   - >-
     jetstream_cluster_info - new findings ``stream_purged``, ``stream_incomplete`` and ``loss_unproven``, and the result
     ``unproven`` for streams in which a loss cannot be ruled out. ``purges`` counts what was purged since the last backup.
+  - backup - the result and the report name the streams in which ordinary removal can hide a purge (``unproven``).
 bugfixes:
   - >-
     A recreated bucket or queue that had passed its old last sequence, and a rollback that new messages had covered up,

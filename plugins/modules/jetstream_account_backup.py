@@ -193,6 +193,11 @@ streams:
       description: Why the module took a full backup although O(mode) allows an incremental one. Present only in
         that case.
       type: str
+    unproven:
+      description: The ordinary removal that can hide a purge since the previous backup, as in C(ambiguous_removals) of
+        M(natsops.jetstream.jetstream_backup_info). Present only in that case.
+      type: str
+      version_added: 1.4.0
     new_messages:
       description: Number of messages in the incremental backup. Absent for a full backup.
       type: int

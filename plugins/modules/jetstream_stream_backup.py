@@ -100,6 +100,12 @@ full_reason:
   description: Why the module took a full backup although O(mode) allows an incremental one.
   type: str
   returned: when the module fell back to a full backup
+unproven:
+  description: The ordinary removal that can hide a purge since the previous backup, as in C(ambiguous_removals) of
+    M(natsops.jetstream.jetstream_backup_info).
+  type: str
+  returned: when a purge cannot be ruled out
+  version_added: 1.4.0
 new_messages:
   description: Number of messages in the incremental backup.
   type: int

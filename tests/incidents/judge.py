@@ -74,9 +74,6 @@ class Judge:
         """Judge a report of backup, assess, history or a merge in check mode, before `truth` has any new set."""
         truth, said, lost = self._truth, reports.claim(report, self._label), self._provable(tool)
         told = f"{report['sentence']} {sorted(reports.codes(report, self._label))}"
-        if tool == "backup" and said == CLEAR and lost and set(lost.values()) <= _PURGES:
-            # A backup does not list the streams in which a purge looks like ordinary removal. assess does.
-            said = UNSURE if self._said.get("assess") == UNSURE else said
         self._said[tool], self._due[tool] = said, lost
         if "empty_meta_file" in truth.missing().values() and reports.calls_lost(report, self._label):
             return self._record(tool, FALSE_ALARM, due=True, cause="the messages are on the disk", detail=told)

@@ -113,12 +113,12 @@ def test_without_a_backup_only_the_saved_state_proves_a_loss():
     assert judge.report("assess", report("assess")) == FALSE_CLEAR
 
 
-@pytest.mark.parametrize(("cause", "verdict"), [("purge", UNSURE), ("lose_disk", FALSE_CLEAR)])
-def test_a_doubt_of_assess_excuses_a_quiet_backup_only_after_a_purge(cause, verdict):
+def test_a_doubt_of_assess_excuses_no_quiet_backup():
     truth, judge = backed_up()
-    truth.incident(cause, seen(3))
+    truth.incident("purge", seen(3))
     judge.report("assess", report("assess", unproven=[LABEL]))
-    assert judge.report("backup", report("backup")) == verdict
+    assert judge.report("backup", report("backup")) == FALSE_CLEAR
+    assert judge.report("backup", report("backup", unproven=[LABEL])) == UNSURE
 
 
 def test_a_stream_that_cannot_be_loaded_is_not_lost():

@@ -86,8 +86,8 @@ async def predict_backup(session: Session, info: StreamInfo, target: Target, opt
     if isinstance(plan, Unchanged):
         return StreamResult(info.name, "unchanged", target.path, plan.manifest, warnings=plan.notes)
     size = expected_size(plan.source, plan.base) if isinstance(plan, Incremental) else info.bytes
-    reason, notes = str(plan.reason), plan.source.notes
-    return StreamResult(info.name, "would_transfer", target.path, bytes=size, reason=reason, warnings=notes)
+    result = StreamResult(info.name, "would_transfer", bytes=size, reason=str(plan.reason), warnings=plan.source.notes)
+    return _finished(result, plan.source, target)
 
 
 async def transfer_if_changed(
@@ -107,7 +107,7 @@ async def transfer_if_changed(
         if isinstance(plan, Incremental):
             increment = await _increment(session, plan, target.previous, options, staging, writer)
             if isinstance(increment, StreamResult):
-                return _warned(dataclasses.replace(increment, path=target.path, reason=str(plan.reason)))
+                return _finished(dataclasses.replace(increment, reason=str(plan.reason)), plan.source, target)
             plan = Full(plan.source, plan.reason, increment)
         async with slot or no_slot():
             result = await _full(session, plan, options, staging, writer)
@@ -116,11 +116,12 @@ async def transfer_if_changed(
                 from .deletions import cache_snapshot  # noqa: PLC0415  as in _increment
 
                 await cache_snapshot(directory_of(staging.stage, info.name), options)
-            return _warned(dataclasses.replace(result, path=target.path))
+            return _finished(result, plan.source, target)
 
 
-def _warned(result: StreamResult) -> StreamResult:
+def _finished(result: StreamResult, source: Source, target: Target) -> StreamResult:
     """The result, with a warning if its backup is suspect."""
+    result = dataclasses.replace(result, path=target.path, unproven=source.hidden_by)
     if result.manifest is None or result.manifest.suspect is None:
         return result
     note = result.manifest.suspect.sentence(result.stream)

@@ -26,6 +26,7 @@ class StreamResult:
     `full_reason`: why an earlier backup got no increment, although the mode allows one.
     `torn`: why a snapshot with held positions could not be brought to one moment; empty if it was, or need not be.
     `listed`: the increment ends where the list of streams showed the stream, and not later.
+    `unproven`: the ordinary removal that can hide a purge since the previous backup.
     """
 
     stream: str
@@ -40,6 +41,7 @@ class StreamResult:
     full_reason: str = ""
     torn: str = ""
     listed: bool = False
+    unproven: str = ""
 
     @property
     def changed(self) -> bool:
@@ -138,6 +140,8 @@ def result_json(result: StreamResult) -> Json:
         answer["new_messages"] = result.new_messages
     if result.full_reason:
         answer["full_reason"] = result.full_reason
+    if result.unproven:
+        answer["unproven"] = result.unproven
     if result.reason:
         answer["reason"] = result.reason
     answer.update(_warnings_json(result.warnings))

@@ -35,7 +35,7 @@ from .report import (
     result_entry,
     sentence_of,
 )
-from .shared import comparison, coverage, loss, strays, verdict
+from .shared import comparison, coverage, loss, open_losses, strays, verdict
 from .shared.accounts import add_logins, of_cluster
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
@@ -525,6 +525,7 @@ def _draft(facts: Facts) -> Draft:
         listed_places = [*(facts.get("places") or ()), *(facts.get("others") or ())]
         report["details"]["listed_places"] = {"accounts": accounts, "places": listed_places}
     report.update({"results": results, "streams": streams, "warnings": warnings, "evidence": evidence})
+    _add_unproven(report, facts.get("runs") or ())
     report["changed"] = changed or any(one["result"].get("changed") for one in at_places)
     saves = strays.steps([one for _account, one in astray if one not in differing], str(facts.get("saved_in")))
     saves += [f"# {one['name']}: {one['remedy']}" for one in differing if one["has_more"]]
@@ -597,6 +598,14 @@ def _between_accounts(facts: Facts) -> list[str]:
         if several
         else []
     )
+
+
+def _add_unproven(report: Draft, runs: t.Sequence[AccountRun]) -> None:
+    """Name the streams in which a purge cannot be ruled out. That is routine, so it is no warning."""
+    streams = ((run["account"], one) for run in runs for one in run["backup"].get("streams") or ())
+    if causes := {f"{account} > {one['stream']}": one["unproven"] for account, one in streams if one.get("unproven")}:
+        report["details"]["unproven"] = list(causes)
+        report["evidence"].append(open_losses.describe_unproven(causes).strip())
 
 
 def _of_sets(newest: t.Sequence[BackupSet], runs: t.Sequence[AccountRun]) -> Json:

@@ -215,6 +215,15 @@ def test_a_busy_key_hides_no_rollback_of_the_others(make_server, tmp_path, name,
 
 
 @pytest.mark.parametrize("mode", ["full", "incremental"])
+@pytest.mark.parametrize(("steps", "cause"), [("purge_one_key hot_key", "overwrites"), ("hot_key", None)], ids=named)
+def test_a_backup_says_where_it_cannot_tell(make_server, tmp_path, steps, cause, mode):
+    scene = Scene(make_server(), "directory", tmp_path).begin("KV_b", mode)
+    scene.play(steps)
+    night = scene.night()
+    assert (rounds.of(night, "KV_b").get("unproven"), rounds.warned(night, "stream_purged")) == (cause, [])
+
+
+@pytest.mark.parametrize("mode", ["full", "incremental"])
 @pytest.mark.parametrize(("name", "steps"), ROUTINES, ids=named)
 def test_routine_is_quiet(make_server, tmp_path, name, steps, mode):
     scene = Scene(make_server(), "directory", tmp_path).begin(name, mode)

@@ -490,6 +490,7 @@ class Transfer(t.TypedDict, total=False):
     stream: str
     reason: str
     full_reason: str
+    unproven: str
 
 
 class BackedUpStream(Transfer, total=False):
