@@ -151,7 +151,7 @@ async def _with_reverted(js: JetStream, stored: Stored, now: State, evidence: Ev
     async def has_older(subject: str) -> bool:
         async with slots:
             first = await js.message(now.stream, 1, next_of=subject, payload=False)
-        return first is not None and time_ns(first.time) <= end_ns
+        return first is not None and first.subject == subject and time_ns(first.time) <= end_ns
 
     found = await asyncio.gather(*map(has_older, absent))
     return evidence._replace(reverted=sum(itertools.compress(absent.values(), found)))

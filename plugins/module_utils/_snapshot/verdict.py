@@ -454,11 +454,8 @@ class _Case:
         if absent <= 0:
             # Messages of another backup, or older revisions, can make up for the absent ones.
             is_mixed = self._ends_otherwise() or any(one.is_merge and not one.own for one in self._evidence.restores)
-            return (
-                None
-                if (is_mixed or self._has_revisions) and end.last_ns != before.last_ts
-                else end.next_seq > before.last_seq
-            )
+            is_doubtful = (is_mixed or self._has_revisions) and end.last_ns != before.last_ts
+            return None if is_doubtful else end.next_seq > before.last_seq
         # The stream can have removed restored messages by itself. But each of them needs a reason.
         if self._is_bucket:
             keys = self._keys()
