@@ -282,7 +282,8 @@ class _Case:
         A merge does that. So does a rollback that new messages have covered up.
         """
         before, now = self._before, self._now
-        if not now.messages or self._new < 0 or 0 < now.last_ts < before.last_ts:
+        # If the last message was deleted, a merge gives the same last sequence the time of the one before it.
+        if not now.messages or self._new < 0 or (self._new and 0 < now.last_ts < before.last_ts):
             return False
         if not before.messages:
             return not now.traits.mirror and 0 < now.first_ts <= before.end_ns

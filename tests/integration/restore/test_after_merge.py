@@ -124,6 +124,19 @@ def test_a_loss_after_the_merge_is_found(account, accident, saved):
     assert [one["set"] for one in account.night()["vanished"]] == [last]
 
 
+@BOTH
+def test_a_deleted_last_message_makes_no_merge_look_like_a_rollback(account):
+    account.create()
+    account.send(10)
+    first = account.night()["set"]
+    account.purge()
+    account.send(5)
+    rounds.ask(account.endpoint, "STREAM.MSG.DELETE.S", {"seq": 15})
+    account.night()
+    account.merge_set(first)
+    assert (account.losses("app"), account.night()["vanished"]) == ([], [])
+
+
 @SLOW
 @BOTH
 def test_the_merge_of_a_later_backup_ends_no_earlier_loss(account):
