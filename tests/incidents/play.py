@@ -109,12 +109,14 @@ class Play:
         """The restores that a report leads to. A merge that has planned something is run without --check."""
         if reports.leads_to_history(report):
             return [*reports.restores(report), *reports.restores(self.host.run("history"))]
-        return reports.restores(report) or ([_MERGE] if reports.plans(report, self._label) else [])
+        return reports.restores(report) or (
+            [_MERGE] if reports.plans(report, self._label) or reports.left_out(report) else []
+        )
 
     def _with_room(self, variables: dict[str, Any]) -> Report:
-        """Run a restore. If the stream is too full, raise its limits for that time, as the refusal advises."""
+        """Run a restore. If the stream is too full, raise its limits for that time, as the report advises."""
         report = self.host.restore(variables)
-        if not reports.needs_room(report):
+        if not (reports.needs_room(report) or reports.left_out(report)):
             return report
         with self.world.without_limit():
             return self.host.restore(variables)

@@ -88,6 +88,11 @@ def needs_room(report: Report) -> bool:
     return report["outcome"] == "refused" and "restore_options.allow_data_loss" in report["sentence"]
 
 
+def left_out(report: Report) -> bool:
+    """Whether a merge advises a higher limit for the messages that it leaves out."""
+    return any(one["code"] == "limit_exceeded" for one in report["warning_details"])
+
+
 def consent(report: Report) -> dict[str, Any] | None:
     """The variables with the confirmation that a restore asks for."""
     return next(iter(restores(report)), None) if report["outcome"] == "planned" else None

@@ -214,3 +214,19 @@ def test_an_accepted_purge_covers_no_further_one(make_server, tmp_path, stream, 
         shown = books.run(verb)
         assert shown.names(f"APP > {stream}"), shown.output
         assert verb == "backup" or "restore_on_conflict=merge" in shown.report["next"][0], shown.output
+
+
+def test_a_merge_accepts_no_loss_that_another_backup_can_undo(make_server, tmp_path):
+    server = make_server()
+    books = Runbooks(server, tmp_path, assess_sample_interval=0)
+    sets = []
+    for keys in ("ab", "cccc", "dd"):
+        rounds.delete_all(server)
+        rounds.create_stream(server, "KV_b", max_msgs_per_subject=1)
+        for key in keys:
+            rounds.publish(server, f"KV_b.{key}", b"value")
+        sets += [books.run("backup").report["details"]["APP"]["set"]] if len(sets) < 2 else []
+    books.run("restore", restore_on_conflict="merge")
+    assert f"restore_set={sets[0]}" in books.run("assess").report["next"][0]
+    books.run("assess", assess_given_up=["APP > KV_b"])
+    assert books.run("assess").report["next"] == []

@@ -147,7 +147,9 @@ def find_losses(
     sources: dict[Key, list[Earlier]] = {}
     for one in (*backups, *last):
         sources.setdefault(one.state.key, []).append(one)
-    confirmed = list(accepted)
+    confirmed: dict[Key, list[Accepted]] = {}
+    for entry in accepted:
+        confirmed.setdefault((entry.account, entry.stream), []).append(entry)
     compared = any(one.path for earlier in sources.values() for one in earlier)
     unfinished = {(one.account, one.traits.restoring) for one in present.values() if one.traits.restoring}
     found, unproven, purged = [_unfinished(key, accounts) for key in sorted(unfinished)], {}, {}
@@ -160,7 +162,7 @@ def find_losses(
         losses = [one for one in relevant if one.verdict.is_loss or one.earlier.is_rough]
         if extent := max((_purged_since(one, math.inf) for one in losses), default=0):
             purged[key] = extent
-        unaccepted = [loss for loss in losses if not any(_covers(one, loss, now) for one in confirmed)]
+        unaccepted = [loss for loss in losses if not _is_accepted(loss, now, confirmed.get(key, ()))]
         if certain := [one for one in unaccepted if _is_certain(one, now)]:
             groups = _by_incarnation(certain) if now is None or now.traits.mergeable else [certain]
             # A replacement would undo the restore before it, or discard what an interrupted merge has saved.
@@ -276,10 +278,18 @@ def _best_backup(
     return older(wanted.key, lambda one: is_related(one.state) and judge(one.state, now, Evidence(at_ns)).is_certain)
 
 
+def _is_accepted(loss: _Loss, now: State | None, entries: t.Sequence[Accepted]) -> bool:
+    """`entries`: those of the stream. Every restore adds one with a sequence and a time, and a person two."""
+    earlier = loss.earlier
+    is_named = any(one.purges and (one.until or 0) >= earlier.taken for one in entries)
+    if earlier.bypassed and all(one.is_merge for one in earlier.evidence.restores) and not is_named:
+        # A merge needs no confirmation, so it gives up nothing that another backup has.
+        entries = [one for one in entries if one.last_seq is None or one.until is None]
+    return any(_covers(one, loss, now) for one in entries)
+
+
 def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
     """Whether a person has confirmed all that is missing."""
-    if (confirmed.account, confirmed.stream) != loss.earlier.state.key:
-        return False
     if confirmed.until is not None and loss.earlier.taken > confirmed.until:
         return False
     if confirmed.extent is not None and _purged_since(loss, confirmed.until or 0) > confirmed.extent:
