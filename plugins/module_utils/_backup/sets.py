@@ -41,7 +41,7 @@ from .._repository.prune import UNVERIFIED, before_suspects
 from .._repository.repository import Repository
 from .._repository.results import StreamResult
 from .._repository.writer import SetWriter
-from .._snapshot.states import time_ns, traits_of
+from .._snapshot.states import time_ns
 from .._snapshot.verdict import Evidence, Kind, Question, Verdict, judge
 from .._store.place import StoreError
 from .account import AccountBackup, AccountOptions
@@ -297,12 +297,11 @@ class SetBackup(AccountBackup):
                 sets[previous.name] = None
             sets.update({one: Kind.PURGED for one in intact.get(name, ()) if one not in known})
             for one, kind in sets.items():
-                # For a mirror or a sealed stream, the only repair is to replace what it had since the loss.
-                if now and kind is None and not traits_of(now.config).mergeable and self._is_recovered(name, known):
-                    continue
                 async with slots:
                     verdict = await self._verdict(name, one, now, logs, kind, result if is_saved else None)
-                if verdict:
+                # For a mirror or a sealed stream, the only repair is to replace what it had since the loss.
+                is_repair = verdict and not (kind or verdict.was_mergeable) and self._is_recovered(name, known)
+                if verdict and not is_repair:
                     verdicts[name, one] = verdict
                     self._recovered.update([(name, one)] if kind and now and not verdict.is_loss else [])
 

@@ -153,6 +153,8 @@ class Verdict:
     same_start: bool = False
     #: A replicated stream is an older copy of the earlier state. Its servers' meta group is then as old.
     stale_replica: bool = False
+    #: A merge was possible in the earlier state.
+    was_mergeable: bool = True
     #: There is proof that the stream is the earlier one, or was restored from it.
     descends: bool = False
     #: It was restored, merged or created since. `merged`: it has gained old messages, or has new sequences.
@@ -250,6 +252,7 @@ class _Case:
             on_conflict="merge" if can_merge else on_conflict_for(now, before),
             reused=bool(reused),
             behind=behind,
+            was_mergeable=before.traits.mergeable,
             reverted=reverted,
             same_start=bool(now.messages) and not self._other_start,
             stale_replica=is_stale and behind and now.last_seq > 0,
