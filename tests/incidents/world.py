@@ -84,6 +84,7 @@ class World:
 
     @contextlib.contextmanager
     def without_limit(self) -> Iterator[None]:
+        self.read()  # an earlier restore can have created the stream
         config = oracle.stream_info(self.endpoint, self._stream)["config"]
         self._ask("UPDATE", {**config, "max_msgs": -1})
         yield

@@ -216,7 +216,8 @@ def test_an_accepted_purge_covers_no_further_one(make_server, tmp_path, stream, 
         assert verb == "backup" or "restore_on_conflict=merge" in shown.report["next"][0], shown.output
 
 
-def test_a_merge_accepts_no_loss_that_another_backup_can_undo(make_server, tmp_path):
+@pytest.mark.parametrize("is_missing", [False, True], ids=["merged", "created"])
+def test_a_restore_accepts_no_loss_that_another_backup_can_undo(make_server, tmp_path, is_missing):
     server = make_server()
     books = Runbooks(server, tmp_path, assess_sample_interval=0)
     sets = []
@@ -226,6 +227,7 @@ def test_a_merge_accepts_no_loss_that_another_backup_can_undo(make_server, tmp_p
         for key in keys:
             rounds.publish(server, f"KV_b.{key}", b"value")
         sets += [books.run("backup").report["details"]["APP"]["set"]] if len(sets) < 2 else []
+    rounds.delete(server, ["KV_b"] * is_missing)
     books.run("restore", restore_on_conflict="merge")
     assert f"restore_set={sets[0]}" in books.run("assess").report["next"][0]
     books.run("assess", assess_given_up=["APP > KV_b"])

@@ -193,7 +193,8 @@ class Comparison:
                 self._accepted.append(Accepted(account, stream, until=until, in_set=True, spared=spared))
                 continue
             for backup in filter(None, (history.lost(name, stream) for name in gone.sets)):
-                self._add(backup.renamed(self._accounts), evidence=Evidence(known=known_kind(gone)))
+                evidence, since = Evidence(known=known_kind(gone)), parse_ns(gone.since) / 1e9
+                self._add(backup.renamed(self._accounts), evidence=evidence, lost_by=since)
 
     def _add_timeline(self, history: History) -> None:
         """Add the recovery point before each open loss. A saved cluster state spares the sets that its run has seen."""

@@ -37,7 +37,7 @@ class Earlier:
 
     `taken`: seconds since the epoch. `proves`: it is a picture, and the backups before it showed no loss then.
     `recovery_point`: set if only the timeline shows a loss after it, and no backup run has protected it.
-    `is_rough`, `extent`: as for that event. `lost_by`: the time of the backup after it.
+    `is_rough`, `extent`: as for that event. `lost_by`: the time of the first backup after the loss.
     `corrupt`: the sequences that the state counts, but the backup lacks.
     """
 
@@ -255,7 +255,9 @@ def _by_incarnation(losses: list[_Loss]) -> list[list[_Loss]]:
 
 
 def _ended_before(backup: Earlier, later: Earlier) -> bool:
-    """Whether the stream lost the messages of a backup before it got those of a later one."""
+    """Whether the stream lost the messages of a source before it got those of a later backup."""
+    if not backup.path:
+        return bool(later.path) and _differ(backup.state, later.state)
     if not (backup.protected and later.path and later.state.messages) or later.state == backup.state:
         return False
     return later.protected or judge(backup.state, later.state).is_broken
@@ -282,9 +284,9 @@ def _is_accepted(loss: _Loss, now: State | None, entries: t.Sequence[Accepted]) 
     """`entries`: those of the stream. Every restore adds one with a sequence and a time, and a person two."""
     earlier = loss.earlier
     is_named = any(one.purges and (one.until or 0) >= earlier.taken for one in entries)
-    if earlier.bypassed and all(one.is_merge for one in earlier.evidence.restores) and not is_named:
-        # A merge needs no confirmation, so it gives up nothing that another backup has.
-        entries = [one for one in entries if one.last_seq is None or one.until is None]
+    if earlier.protected and not is_named:
+        # A restore gives up what it leaves out. It does not give up a loss that the backups had shown before.
+        entries = [one for one in entries if one.last_seq is None or (one.until or 0) <= earlier.lost_by]
     return any(_covers(one, loss, now) for one in entries)
 
 
