@@ -13,6 +13,7 @@ from __future__ import annotations
 import asyncio
 import collections
 import dataclasses
+import functools
 import typing as t
 from array import array
 
@@ -87,8 +88,8 @@ class Choice:
 class Question:
     """What to choose for. `info`: the live stream, with the configuration that it will have. `held`: its sequences.
 
-    `wanted`: whether a queue would keep a message. `within`: no other messages return. `corrupt`: sequences
-    that `held` lacks, although the server still counts them.
+    `wanted`: whether a queue would keep a message. `within`: no other messages return. `readable`: a backup
+    of the live stream, if the server also counts corrupt messages.
     """
 
     stored: Stored
@@ -98,7 +99,7 @@ class Question:
     wanted: Test
     recopied: Recopied | None = None
     within: Ranges | None = None
-    corrupt: Ranges = dataclasses.field(default_factory=Ranges)
+    readable: Stored | None = None
 
 
 def has_limits(config: Json) -> bool:
@@ -280,8 +281,6 @@ class _Chooser:
             return None
         # One table has first the live messages of each subject, and then the missing ones too.
         counts = await self._live_subjects()
-        if self._question.corrupt:
-            await in_thread(lambda stop: self._drop_corrupt(counts, stop))
         live = array("Q", counts.values())
         await in_thread(lambda stop: self._add_subjects(counts, missing.sequences, stop))
         all_later, bucket = not self._shared, self._info.name.startswith(BUCKETS)
@@ -327,6 +326,9 @@ class _Chooser:
 
     async def _live_subjects(self) -> collections.Counter[bytes]:
         """How many live messages each subject has. Those that no missing message has may be left out."""
+        if readable := self._question.readable:
+            batches = functools.partial(readable.batches, among=self._question.held)
+            return await in_thread(lambda stop: collections.Counter(s for one in batches(stop) for s in one.subjects))
         found, name, wanted = collections.Counter[bytes](), self._info.name, self._subjects
 
         async def count(subjects: str) -> None:
@@ -341,10 +343,6 @@ class _Chooser:
         for at in range(0, len(filters) if self._question.held else 0, _AT_ONCE):
             await asyncio.gather(*map(count, filters[at : at + _AT_ONCE]))
         return found
-
-    def _drop_corrupt(self, counts: collections.Counter[bytes], stop: Stop) -> None:
-        for batch in self._stored.batches(stop, self._question.corrupt):
-            counts -= collections.Counter(batch.subjects)
 
     def _add_subjects(self, counts: collections.Counter[bytes], missing: Ranges, stop: Stop) -> None:
         """Count the missing messages of the subjects in `counts`, and of those that can exceed the limit alone."""

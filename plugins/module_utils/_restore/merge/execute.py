@@ -199,11 +199,13 @@ class MergeExecution(_Merging):
                 await to_its_end(lambda stop: recopied.add(stored.messages(stop, among=copies, payloads=True)))
             if copies or corrupt or (has_limits(plan.config) and info.last_seq != plan.question.info.last_seq):
                 own = dataclasses.replace(info, config=plan.config)
-                # The backup can have intact copies of the messages that the server cannot read.
-                corrupt = plan.history.shared(corrupt)
-                within = plan.returning.joined(corrupt)
-                question = dataclasses.replace(plan.question, info=own, held=held, within=within, corrupt=corrupt)
-                choice = plan.choice.narrowed(await choose_messages(js, question))
+                question = dataclasses.replace(plan.question, info=own, held=held, within=plan.returning)
+                if corrupt:
+                    # The plan has counted them as live, so more messages can return.
+                    within = plan.choice.held.without(plan.repeated)
+                    question = dataclasses.replace(question, within=within, readable=stored)
+                choice = await choose_messages(js, question)
+                choice = choice if corrupt else plan.choice.narrowed(choice)
                 plan = dataclasses.replace(plan, question=question, choice=choice)
                 guards.require_consent(plan, self._job)
             state = info.state.replace(last_seq=saved.state.last_seq, last_ts=saved.state.last_ts)
