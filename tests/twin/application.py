@@ -27,7 +27,7 @@ class Application:
         self.history = collections.defaultdict(dict)
         self.memories = collections.defaultdict(Memory)
         self.ends, self.subject_ends = collections.Counter(), collections.defaultdict(collections.Counter)
-        self.apart, self.keeping = set(), set()
+        self.apart, self.keeping, self.purged = set(), set(), set()
         self.restored_at = 0.0
 
     async def do(self, step):
@@ -38,6 +38,8 @@ class Application:
             return "no such stream"
         answer = await STEPS[step["do"]](self, **arguments(step))
         await self.rest(before)
+        if step["do"] in ("purge", "erase"):
+            self.purged.add(step["stream"])
         return answer
 
     def worker(self, stream, consumer):

@@ -433,6 +433,14 @@ def _lost(scene, warning):
     return warning.stream in scene.twins.lost
 
 
+@ORDINARY_BACKUP.rule("stream_purged", "purged")
+def _purged(scene, warning):
+    """Somebody has purged it or deleted a message, and it lacks at least so many messages of the previous backup."""
+    was, now = scene.twins.backed_up[warning.stream], scene.now[warning.stream]
+    absent = {one.time for one in was.messages.values()} - {one.time for one in now.messages.values()}
+    return warning.stream in scene.twins.second.purged and 0 < warning.messages <= len(absent)
+
+
 @ORDINARY_BACKUP.rule("continuity_broken", "stream_changed")
 def _another_stream(scene, warning):
     """It has another creation time than in the previous backup, or other messages at the sequences of that."""
