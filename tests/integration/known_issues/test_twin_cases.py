@@ -40,3 +40,28 @@ def test_the_merge_of_a_recreated_sourcing_stream():
 @pytest.mark.xfail(strict=True, raises=Fault, reason="A merge can warn of a skipped key that a source then overwrites.")
 def test_the_merge_of_a_sourcing_bucket():
     replay("overwritten-by-source", "never_delivered")
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=Fault,
+    reason="Before 2.15, a failback takes no safety backup of a memory stream that it deletes.",
+)
+def test_the_failback_of_a_memory_stream():
+    replay("failback-in-memory", "was deleted with the messages")
+
+
+@pytest.mark.xfail(
+    strict=True, raises=Fault, reason="The safety backup of a failback can lack a message of a stream with a schedule."
+)
+def test_the_failback_of_a_stream_with_a_schedule():
+    replay("failback-with-schedule", "nothing instead of")
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=Fault,
+    reason="If a failover cannot fence a sourcing bucket, its rerun can miss the messages accepted since.",
+)
+def test_a_failover_that_cannot_fence_a_sourcing_bucket():
+    replay("unfenced-sourcing-bucket", "new messages")
