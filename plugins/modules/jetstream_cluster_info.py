@@ -190,6 +190,7 @@ unproven:
     - Streams that can have lost messages without a finding, each with C(account), C(stream) and C(cause).
     - V(not_compared) means that only counts were compared with the backup. Ruling out a rollback needs an entry in
       O(accounts) that may get messages.
+    - V(restore) means that a restore has set the stream back, and that it has removed messages before or after that.
     - The other causes name the ordinary removal that can hide a purge, as in C(ambiguous_removals) of
       M(natsops.jetstream.jetstream_backup_info).
   returned: success

@@ -10,7 +10,7 @@ import asyncio
 import bisect
 import contextlib
 import dataclasses
-import itertools
+import math
 import typing as t
 
 from .._base.threads import in_thread
@@ -26,6 +26,7 @@ from .._repository.checks.compare import state_of
 from .._repository.checks.evidence import FindOverlap, Stored, is_urgent, is_worth_reading, restores_since
 from .._repository.local import merge_log
 from .._repository.manifest import Manifest
+from .._snapshot.ranges import Ranges
 from .._snapshot.states import Durable, State, time_ns
 from .._snapshot.verdict import NEED_BACKUP, Counts, Evidence, Kind, Overlap, Question, Verdict, judge
 
@@ -96,8 +97,10 @@ async def with_answers(
                 found = await _overlap(js, before, now, counted=question is Question.COUNT)
                 evidence = evidence._replace(overlap=found or evidence.overlap)
             elif stored and is_worth_reading(before, urgent=is_urgent(verdict, evidence)):
-                read = _with_keys if question is Question.KEYS else _with_reverted
-                evidence = await read(js, stored, now, evidence)
+                if question is Question.KEYS:
+                    evidence = await _with_keys(js, stored, now, evidence)
+                else:
+                    evidence = await _with_reverted(js, stored, evidence, anywhere=verdict.replaced)
         except ConnectionLostError:
             raise
         except NatsError:
@@ -132,29 +135,43 @@ async def _overlap(js: JetStream, before: State, now: State, *, counted: bool) -
 
 
 async def _with_keys(js: JetStream, stored: Stored, now: State, evidence: Evidence) -> Evidence:
-    subjects: set[int] = set()
+    subjects: dict[int, float] = {}
     async for page in subject_pages(js, now.stream, ">", f"stream {now.stream}"):
-        subjects.update(hash(one.encode("utf-8", "surrogateescape")) for one in page)
+        # The list has no times. `Question.REVERTED` finds the keys whose revision is an older one.
+        subjects.update(dict.fromkeys((hash(one.encode("utf-8", "surrogateescape")) for one in page), math.inf))
     # Keys expire while they are listed.
     at_ns = time_ns((await js.stream_info(now.stream)).server_now())
     return evidence._replace(keys=await in_thread(lambda _stop: stored.keys(now, subjects, at_ns)))
 
 
-async def _with_reverted(js: JetStream, stored: Stored, now: State, evidence: Evidence) -> Evidence:
-    if evidence.overlap is None:
+async def _with_reverted(js: JetStream, stored: Stored, evidence: Evidence, *, anywhere: bool) -> Evidence:
+    """Without `anywhere`, only messages after the end of the overlap can be absent."""
+    name, slots = stored.state.stream, asyncio.Semaphore(AT_ONCE)
+    if anywhere:
+        info, deleted = await stream_and_deleted(js, name)
+        held = Ranges.span(info.state.first_seq, info.last_seq).without(Ranges.of(deleted))
+    elif evidence.overlap:
+        held = Ranges.span(1, evidence.overlap.last_seq)
+    else:
         return evidence
-    end_ns, slots = evidence.overlap.last_ns, asyncio.Semaphore(AT_ONCE)
-    absent = await in_thread(lambda _stop: stored.latest(end_ns, evidence.at_ns))
+    absent = await in_thread(lambda _stop: stored.absent_from(held, evidence.at_ns))
     if absent is None:
         return evidence
 
-    async def has_older(subject: str) -> bool:
+    async def next_of(subject: str, sequence: int) -> tuple[int, float]:
         async with slots:
-            first = await js.message(now.stream, 1, next_of=subject, payload=False)
-        return first is not None and first.subject == subject and time_ns(first.time) <= end_ns
+            one = await js.message(name, sequence, next_of=subject, payload=False)
+        return (one.sequence, time_ns(one.time)) if one and one.subject == subject else (0, math.inf)
 
-    found = await asyncio.gather(*map(has_older, absent))
-    return evidence._replace(reverted=sum(itertools.compress(absent.values(), found)))
+    async def count_reverted(subject: str, revisions: list[tuple[int, int]]) -> int:
+        (sequence, last_ns), (_first, first_ns) = revisions[-1], await next_of(subject, 1)
+        # A merge of an older backup can have moved the revision to a higher sequence.
+        sequence, found_ns = sequence - 1, first_ns
+        while found_ns < last_ns:
+            sequence, found_ns = await next_of(subject, sequence + 1)
+        return 0 if found_ns == last_ns else sum(first_ns < time for _sequence, time in revisions)
+
+    return evidence._replace(reverted=sum(await asyncio.gather(*(count_reverted(*one) for one in absent.items()))))
 
 
 def live_overlap(session: Session) -> FindOverlap:

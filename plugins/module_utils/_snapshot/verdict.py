@@ -51,7 +51,7 @@ class Question(enum.Enum):
     #: An `Overlap` without the counts. It usually takes one request.
     END = enum.auto()
     COUNT = enum.auto()
-    #: How many of the earlier state's last messages are absent, although an older one with their subject is there.
+    #: How many messages of the earlier state are absent, although an older one with their subject is there.
     REVERTED = enum.auto()
     #: `Keys`.
     KEYS = enum.auto()
@@ -87,7 +87,7 @@ class Overlap(t.NamedTuple):
 
 
 class Keys(t.NamedTuple):
-    """Keys of a bucket's backup that have no revision any more, not even a delete marker.
+    """Keys of a bucket's backup that have lost their last revision, and have no later one, not even a delete marker.
 
     `vanished` had a value that has not expired. `obsolete` are the others.
     """
@@ -230,7 +230,8 @@ class _Case:
     def verdict(self) -> Verdict:
         before, now = self._before, self._now
         reused, behind = self._is_reused(), self._new < 0
-        if reverted := reused is False and not behind and self._has_reverted():
+        reverted = reused is False and not behind and self._reverted > 0
+        if reverted and self._lacks_end():
             # A merge also returns an old revision, if the later ones were purged or compacted.
             reused = None if self._is_merged() else True
         oldest = now.first_ts if now.messages else now.last_ts
@@ -328,17 +329,25 @@ class _Case:
             return False
         return self._is_later(end.next_ns) or end.next_seq == before.last_seq
 
-    def _has_reverted(self) -> bool:
-        """Whether keys have older revisions again. One busy key can overwrite every other trace of a rollback."""
+    @functools.cached_property
+    def _reverted(self) -> int:
+        """How many messages have given way to older revisions of their keys. No count shows that.
+
+        A rollback takes the last messages, and one busy key can overwrite every other trace of it. After a restore or
+        a merge, any message can be the one that is left out.
+        """
         evidence = self._evidence
-        is_safe = self._is_logged or evidence.released or (evidence.kept_running and not self._replaced)
-        if is_safe or self._same_end or not (self._has_revisions and self._retained and self._survives):
-            return False
-        if (end := self._end()) and not 0 < end.last_ns < self._before.last_ts:
-            return False
+        if self._is_logged or evidence.released or not (self._has_revisions and self._retained and self._survives):
+            return 0
+        if not self._replaced and (evidence.kept_running or not self._lacks_end()):
+            return 0
         if evidence.reverted is None:
             self._wants.add(Question.REVERTED)
-        return bool(evidence.reverted)
+        return evidence.reverted or 0
+
+    def _lacks_end(self) -> bool:
+        """Whether the last message of the earlier state can be absent."""
+        return not self._same_end and ((end := self._end()) is None or 0 < end.last_ns < self._before.last_ts)
 
     @property
     def _has_revisions(self) -> bool:
@@ -402,16 +411,20 @@ class _Case:
         if not self._retained or self._is_logged or self._evidence.released:
             return self._of_same_stream()
         is_back = self._is_back() if known else None
-        if not known and self._replaced and not self._has_logged_merge and self._ends_otherwise():
+        if not known and (self._reverted or (self._replaced and not self._has_logged_merge and self._ends_otherwise())):
             return Verdict(Kind.UNKNOWN, lost=self._retained)
+        if self._reverted:
+            is_back = False
+        elif is_back and known is Kind.INCOMPLETE and Question.REVERTED in self._wants:
+            is_back = None
         if is_back:
             return self._of_same_stream()
         counts = self._evidence.overlap and self._evidence.overlap.counts
         left = counts.messages if counts else self._most_left() if self._replaced else 0
-        lost = max(1, min(self._retained, self._before.messages - left))
+        lost = max(1, min(self._retained, max(0, self._before.messages - left) + self._reverted))
         if known is Kind.PURGED:
             keys = self._evidence.keys
-            return Verdict(Kind.PURGED, lost=keys.vanished if keys else lost, removal=self._removal)
+            return Verdict(Kind.PURGED, lost=keys.vanished + self._reverted if keys else lost, removal=self._removal)
         # Only other backups were restored. That raises the sequences too, so they prove nothing.
         bypassed = bool(restores) and not any(one.own for one in restores) and (bool(known) or self._is_other)
         if self._survives or (has_history and not bypassed) or known is Kind.INCOMPLETE:

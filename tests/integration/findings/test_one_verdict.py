@@ -48,13 +48,21 @@ class Scene(Repository):
     def contents(self):
         return {(one.subject, one.time_ns) for one in oracle.dump(self.server, self.name)}
 
-    def findings(self):
+    def check(self, **options):
         root = self.where["path"].removesuffix("/APP")
         where = {"place": root, "identity_file": self.where["identity_file"]} if "://" in root else {"backups": [root]}
-        found = kit.run(
-            "cluster_info", self.server, sample_interval=0, accounts=kit.accounts(self.server, "APP"), **where
-        )
-        return [one for one in found["findings"] if one["id"] in LOSSES]
+        accounts = kit.accounts(self.server, "APP")
+        return kit.run("cluster_info", self.server, sample_interval=0, accounts=accounts, **where, **options)
+
+    def findings(self, **options):
+        return [one for one in self.check(**options)["findings"] if one["id"] in LOSSES]
+
+    def doubts(self, **options):
+        return [(one["stream"], one["cause"]) for one in self.check(**options)["unproven"]]
+
+    def accepted(self, last_seq):
+        """The entry that the report of a restore adds."""
+        return [f"APP > {self.name} @ {last_seq} @ {self.ask(f'STREAM.INFO.{self.name}', None)['ts']}"]
 
     def open_losses(self):
         return [one for one in self.events(self.name) if one["loss"] == "open"]
@@ -112,6 +120,12 @@ class Scene(Repository):
 
     def part(self):
         self.bring_back(since="18")
+
+    def merge(self, **options):
+        self.bring_back(on_conflict="merge", allow_data_loss=True, **options)
+
+    def merge_end(self):
+        self.merge(since="24")
 
     def unlogged(self):
         """As after a restore from another copy."""
@@ -193,7 +207,18 @@ def test_a_loss_is_reported_until_it_is_undone(make_server, tmp_path, name, step
 
 @pytest.mark.parametrize("mode", ["full", "incremental"])
 @pytest.mark.parametrize("name", ["KV_b", "KV_h"])
-def test_a_busy_key_hides_no_rollback_of_the_others(make_server, tmp_path, name, mode):
+@pytest.mark.parametrize(
+    ("steps", "words"),
+    [
+        ("hot_key", ["stream_recreated"]),
+        ("hot_key merge_end", ["loss_unproven", "stream_incomplete"]),
+        ("hot_key merge_end unlogged", ["loss_unproven", "stream_incomplete"]),
+        ("merge_end unlogged", ["loss_unproven", "stream_incomplete"]),
+        ("merge_end hot_key", ["stream_incomplete"]),
+    ],
+    ids=named,
+)
+def test_reverted_keys_are_reported_until_all_are_back(make_server, tmp_path, name, mode, steps, words):
     scene = Scene(make_server(), "directory", tmp_path).begin(name, mode)
     scene.server.stop()
     shutil.copytree(scene.server.store, tmp_path / "later disk")
@@ -202,10 +227,10 @@ def test_a_busy_key_hides_no_rollback_of_the_others(make_server, tmp_path, name,
     scene.first, original = scene.night()["set"], scene.contents()
     shutil.rmtree(tmp_path / "old disk")
     (tmp_path / "later disk").rename(tmp_path / "old disk")
-    scene.play("old_disk hot_key")
+    scene.play(f"old_disk {steps}")
     later = {one for one in scene.contents() if one[0].endswith(".hot")}
-    for _night in range(2):
-        assert [one["id"] for one in scene.findings()] == ["stream_recreated"]
+    for word in (words[0], words[-1]):
+        assert [one["id"] for one in scene.findings()] == [word]
         scene.publish("OTHER", 1)
         assert ([one["set"] for one in scene.night()["vanished"]], scene.keeps_first()) == ([scene.first], True)
     (event,) = scene.open_losses()
@@ -250,6 +275,47 @@ def test_an_encrypted_store_gets_the_same_verdicts(make_server, tmp_path, steps,
     assert [one["id"] for one in scene.findings()] == words
     scene.night()
     assert ([one["id"] for one in scene.findings()], len(scene.open_losses())) == (words, len(words))
+
+
+def test_a_restore_accepts_no_later_purge(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.play("delete bring_back purge")
+    given_up = scene.accepted(20)
+    scene.hot_key()
+    for _night in range(2):
+        assert [one["backup"].split("/")[-2] for one in scene.findings(given_up=given_up)] == [scene.first]
+        scene.night()
+
+
+def test_an_accepted_replacement_leaves_doubt_once_messages_are_removed(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.hot_key()
+    scene.night()
+    scene.bring_back(on_conflict="replace")
+    given_up = scene.accepted(20)
+    assert (scene.findings(given_up=given_up), scene.doubts(given_up=given_up)) == ([], [])
+    scene.purge(keep=5)
+    assert (scene.findings(given_up=given_up), scene.doubts(given_up=given_up)) == ([], [("S", "restore")])
+
+
+def test_jobs_that_leave_after_their_merge_leave_doubt(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("JOBS")
+    scene.play("purge night merge")
+    assert (scene.findings(), scene.doubts()) == ([], [])
+    scene.work(19)
+    scene.purge()
+    assert scene.doubts() == [("JOBS", "acknowledgements")]
+
+
+def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
+    scene.write([3])
+    newer = scene.night()["set"]
+    scene.play("purge_one_key night merge")
+    for _night in range(2):
+        assert [one["backup"].split("/")[-2] for one in scene.findings()] == [newer]
+        scene.night()
+    assert len(scene.open_losses()) == 1
 
 
 def test_the_only_backup_in_a_directory_is_not_overwritten_after_a_covered_rollback(make_server, tmp_path):

@@ -27,6 +27,8 @@ from .finding import CERTAIN_LOSSES, CRITICAL, INFO, WARNING, Finding
 PURGES = "purges"
 #: The cause for a stream whose messages could not be compared with its backup.
 NOT_COMPARED = "not_compared"
+# The cause for a stream that a restore has set back. No source has the state in which that has left it.
+_RESTORED = "restore"
 # An application that deletes messages routinely has a loss at every recovery point.
 _MOST_PER_STREAM = 3
 
@@ -162,7 +164,8 @@ def find_losses(
         losses = [one for one in relevant if one.verdict.is_loss or one.earlier.is_rough]
         if extent := max((_purged_since(one, math.inf) for one in losses), default=0):
             purged[key] = extent
-        unaccepted = [loss for loss in losses if not _is_accepted(loss, now, confirmed.get(key, ()))]
+        entries = confirmed.get(key, ())
+        unaccepted = [loss for loss in losses if not _is_accepted(loss, now, entries)]
         if certain := [one for one in unaccepted if _is_certain(one, now)]:
             groups = _by_incarnation(certain) if now is None or now.traits.mergeable else [certain]
             # A replacement would undo the restore before it, or discard what an interrupted merge has saved.
@@ -172,21 +175,25 @@ def find_losses(
                 found.append(_finding(now, group, backup, unlisted, accounts, compared=compared, merges=merges))
             continue
         found += [] if key in unfinished else _possible_losses(now, unaccepted, losses, older, accounts)
-        current = [one for one in relevant if not one.earlier.recovery_point]
+        current = (one for one in relevant if not one.earlier.recovery_point)
         if reset := [one.earlier for one in current if one.verdict.is_broken and not losses]:
             found.append(_reset(max(reset, key=lambda one: one.taken)))
         elif now is not None:
             found.extend(_consumers(now, [one for one in judged if not one.earlier.recovery_point], last_merge))
-        unnamed = (one for one in current if not (one.earlier.path and one in unaccepted))
-        if cause := next(filter(None, map(_doubt, unnamed)), ""):
+        unnamed = (one for one in relevant if not (one.earlier.path and one in unaccepted))
+        if cause := next(filter(None, (_doubt(one, now, entries) for one in unnamed)), ""):
             unproven[key] = cause
     return Losses(found, unproven, purged)
 
 
-def _doubt(compared: _Loss) -> str:
+def _doubt(compared: _Loss, now: State | None, entries: t.Sequence[Accepted]) -> str:
+    """What can hide a loss in a comparison that has no finding."""
     verdict = compared.verdict
     if not compared.earlier.path:
         return "overwrites" if verdict.is_loss and Question.KEYS in verdict.wants else ""
+    has_removed = now is not None and now.messages < now.last_seq and not _is_named(compared.earlier, entries)
+    if verdict.is_certain and has_removed and any(one.last_seq and _covers(one, compared, now) for one in entries):
+        return _RESTORED
     if verdict.is_loss:
         # The count of an accepted purge falls if its keys are written again, or by ordinary removal.
         return verdict.removal.cause if _purged_since(compared, math.inf) else ""
@@ -280,14 +287,23 @@ def _best_backup(
     return older(wanted.key, lambda one: is_related(one.state) and judge(one.state, now, Evidence(at_ns)).is_certain)
 
 
+def _is_named(source: Earlier, entries: t.Sequence[Accepted]) -> bool:
+    """Whether a person has accepted the stream's loss. That adds an entry for purges, and a restore does not."""
+    return any(one.purges and (one.until or 0) >= source.taken for one in entries)
+
+
 def _is_accepted(loss: _Loss, now: State | None, entries: t.Sequence[Accepted]) -> bool:
-    """`entries`: those of the stream. Every restore adds one with a sequence and a time, and a person two."""
-    earlier = loss.earlier
-    is_named = any(one.purges and (one.until or 0) >= earlier.taken for one in entries)
-    if earlier.protected and not is_named:
-        # A restore gives up what it leaves out. It does not give up a loss that the backups had shown before.
-        entries = [one for one in entries if one.last_seq is None or (one.until or 0) <= earlier.lost_by]
-    return any(_covers(one, loss, now) for one in entries)
+    """`entries`: those of the stream."""
+    source = loss.earlier
+
+    def is_left_out(entry: Accepted) -> bool:
+        """A restore gives up what it leaves out, but neither an earlier loss that backups show, nor a later one."""
+        if entry.last_seq is None or not source.path:
+            return True
+        is_earlier = source.protected and (entry.until or 0) > source.lost_by
+        return not is_earlier and (loss.verdict.is_broken or source.state.last_seq > entry.last_seq)
+
+    return any(_covers(one, loss, now) for one in entries if _is_named(source, entries) or is_left_out(one))
 
 
 def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:

@@ -22,6 +22,8 @@ from .backup import inspect
 
 if t.TYPE_CHECKING:
     from ..._snapshot.batch import Batch
+    from ..._snapshot.ranges import Ranges
+    from ..._snapshot.v2.reader import Message
 
 #: Yields a directory with the files of a backup. It can download them.
 Files = t.Callable[[], t.ContextManager[str]]
@@ -32,7 +34,7 @@ _SMALL, _LARGE = 2 << 20, 2 << 30
 # Each key takes about 60 bytes of memory.
 _MOST_KEYS = 2_000_000
 # Each subject of so many messages costs a request.
-_MOST_LATEST = 500
+_MOST_ABSENT = 500
 _UNREADABLE = (BackupError, FormatError, StoreError, OSError)
 
 
@@ -103,33 +105,39 @@ class Stored(t.NamedTuple):
             return Overlap(*last, *following, Counts(inside, start, self.state.last_seq - before.last_seq - later))
         return None
 
-    def subjects(self) -> set[int] | None:
-        """The hashes of its subjects."""
+    def subjects(self) -> dict[int, float] | None:
+        """The time of each subject's last message, by the hash of the subject."""
         with contextlib.suppress(*_UNREADABLE):
-            return {hash(one) for batch in self._batches() for one in batch.subjects}
+            return {hash(name): time for batch in self._batches() for name, time in zip(batch.subjects, batch.times)}
         return None
 
-    def keys(self, now: State, subjects: t.Container[int], at_ns: int) -> Keys | None:
-        """Its keys that a later state lacks. `subjects`: the hashes of that state's subjects."""
+    def keys(self, now: State, subjects: t.Mapping[int, float], at_ns: int) -> Keys | None:
+        """Its keys that a later state lacks. `subjects`: those of that state, as the method of that name has them."""
         rules = [one.traits.rules for one in (self.state, now) if one.traits.rules]
         has_value: dict[int, bool] = {}
         with contextlib.suppress(*_UNREADABLE):
             for batch in self._batches():
-                absent = batch.where(hash(one) not in subjects for one in batch.subjects)
+                absent = batch.where(
+                    subjects.get(hash(name), 0) < time for name, time in zip(batch.subjects, batch.times)
+                )
                 for subject, one in zip(absent.subjects, absent.messages(payloads=False)):
                     is_gone = is_marker(one.header) or any(each.expired(one, at_ns) for each in rules)
                     has_value[hash(subject)] = not is_gone
             return Keys(vanished := sum(has_value.values()), len(has_value) - vanished)
         return None
 
-    def latest(self, after_ns: int, at_ns: int) -> collections.Counter[str] | None:
-        """How many of its messages after a time each subject has, without expired ones. Only for the last subjects."""
-        rules, found = self.state.traits.rules, collections.deque[str](maxlen=_MOST_LATEST)
+    def absent_from(self, held: Ranges, at_ns: int) -> dict[str, list[tuple[int, int]]] | None:
+        """The sequences and times of its last messages that are neither `held` nor expired, by subject."""
+        rules = self.state.traits.rules
+        last: collections.deque[Message] = collections.deque(maxlen=_MOST_ABSENT)
         with contextlib.suppress(*_UNREADABLE):
             for batch in self._batches():
-                later = batch.during(after_ns + 1, None).messages(payloads=False)
-                found.extend(one.subject for one in later if not (rules and rules.expired(one, at_ns)))
-            return collections.Counter(found)
+                absent = batch.without(held).messages(payloads=False)
+                last.extend(one for one in absent if not (rules and rules.expired(one, at_ns)))
+            found: dict[str, list[tuple[int, int]]] = {}
+            for one in last:
+                found.setdefault(one.subject, []).append((one.sequence, one.time_ns))
+            return found
         return None
 
     def answer(self, question: Question, earlier: Stored, evidence: Evidence) -> Evidence:
