@@ -194,8 +194,11 @@ streams:
         that case.
       type: str
     unproven:
-      description: The ordinary removal that can hide a purge since the previous backup, as in C(ambiguous_removals) of
-        M(natsops.jetstream.jetstream_backup_info). Present only in that case.
+      description:
+        - The ordinary removal that can hide a purge since the previous backup, as in C(ambiguous_removals) of
+          M(natsops.jetstream.jetstream_backup_info). Present only in that case.
+        - V(no_cache) means that an incremental backup to an object store did not have the cache of the previous run.
+          It can lack a deleted message that has returned. A full verification finds that, and the next backup adds it.
       type: str
       version_added: 1.4.0
     new_messages:

@@ -32,7 +32,7 @@ from .._repository.local.directory import BACKUP_JSON, DATA_V2, MANIFEST
 from .._repository.local.merge import merge_in_place
 from .._repository.local.previous import DIRECTORIES
 from .._repository.manifest import MOST_DELETED, ConsumerRecord, FileDigest, Manifest, digest_of, readable, tails_of
-from .._repository.results import StreamResult
+from .._repository.results import NO_CACHE, StreamResult
 from .._repository.writer import ChainEnd, Increment, PreviousBackups
 from .._snapshot.errors import FormatError
 from .._snapshot.increments.reader import MOST_GONE, Moment
@@ -169,6 +169,7 @@ async def take_increment(
         warnings=source.notes,
         new_messages=moment.messages,
         listed=head.listed,
+        unproven=NO_CACHE if deleted is None and manifest.state.num_deleted and not previous.can_merge else "",
     )
 
 

@@ -121,7 +121,7 @@ async def transfer_if_changed(
 
 def _finished(result: StreamResult, source: Source, target: Target) -> StreamResult:
     """The result, with a warning if its backup is suspect."""
-    result = dataclasses.replace(result, path=target.path, unproven=source.hidden_by)
+    result = dataclasses.replace(result, path=target.path, unproven=result.unproven or source.hidden_by)
     if result.manifest is None or result.manifest.suspect is None:
         return result
     note = result.manifest.suspect.sentence(result.stream)

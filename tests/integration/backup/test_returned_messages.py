@@ -111,17 +111,32 @@ def test_the_full_backup_lacks_the_key(make_server, tmp_path, overwrites, store,
     bucket.assert_restores()
 
 
-@SLOW
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="A backup to an object store needs its")
-def test_an_object_store_without_the_cache(make_server, tmp_path, cache):
-    bucket = Bucket(make_server(), tmp_path, 2000, store=True)
+def without_the_cache(server, home, cache):
+    bucket = Bucket(server, home, 2000, store=True)
     bucket.purge("a")
     rounds.backup_account(bucket.server, bucket.path, sets=True, mode="incremental", streams=["KV_B"], force=True)
     bucket.merge()
     bucket.purge("b")
     bucket.write(7)
     shutil.rmtree(cache)
+    return bucket
+
+
+@SLOW
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="A backup to an object store needs its")
+def test_an_object_store_without_the_cache(make_server, tmp_path, cache):
+    bucket = without_the_cache(make_server(), tmp_path, cache)
     bucket.back_up()
+    bucket.assert_restores()
+
+
+@SLOW
+def test_a_backup_without_the_cache_is_unproven_until_a_full_verification(make_server, tmp_path, cache):
+    bucket = without_the_cache(make_server(), tmp_path, cache)
+    assert rounds.of(bucket.back_up(), "KV_B")["unproven"] == "no_cache"
+    verified = run_module("jetstream_backup_info", {"path": str(bucket.path), "verify": "full"})
+    assert [(one["code"], one["messages"]) for one in verified["warning_details"]] == [("backup_suspect", 1)]
+    assert "full_reason" in rounds.of(bucket.back_up(), "KV_B")
     bucket.assert_restores()
 
 

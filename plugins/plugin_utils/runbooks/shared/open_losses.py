@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
     POSSIBLE_LOSSES,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import NOT_COMPARED, PURGES
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import NO_CACHE
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from ..report import Json
@@ -26,6 +27,11 @@ if t.TYPE_CHECKING:
     from .variables import ClusterVariables
 
 LOSSES = (*CERTAIN_LOSSES, *POSSIBLE_LOSSES)
+_UNPROVEN = {
+    "": "A purge can look like ordinary removal in {}.",
+    NOT_COMPARED: "Only counts were compared for {}: ruling out a rollback needs a login that may get messages.",
+    NO_CACHE: "Without the cache of the last run, only a full verification proves the backup of {} complete.",
+}
 
 
 def comparer(ask: Ask, variables: BaseVariables, *, only_backups: bool = False) -> t.Callable[..., Picture]:
@@ -69,12 +75,7 @@ def unproven_of(picture: Picture, account: str, own: BaseVariables) -> dict[str,
 
 def describe_unproven(causes: t.Mapping[str, str]) -> str:
     """The sentences about streams that can have lost messages without a finding. `causes`: by their labels."""
-    hidden = [label for label, cause in causes.items() if cause != NOT_COMPARED]
-    unseen = [label for label, cause in causes.items() if cause == NOT_COMPARED]
-    text = f" A purge can look like ordinary removal in {listing(hidden, 4)}." if hidden else ""
-    if unseen:
-        text += (
-            f" Only counts were compared for {listing(unseen, 4)}: ruling out a rollback needs a login that may get "
-        )
-        text += "messages."
-    return text
+    labels: dict[str, list[str]] = {}
+    for label, cause in causes.items():
+        labels.setdefault(cause if cause in _UNPROVEN else "", []).append(label)
+    return "".join(f" {text.format(listing(labels[cause], 4))}" for cause, text in _UNPROVEN.items() if cause in labels)
