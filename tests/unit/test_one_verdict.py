@@ -43,7 +43,7 @@ OTHER_QUESTIONS = {
     "checks one snapshot": "full.judge_completeness suspect.kept_all",
     "orders the streams of a consistent backup": "order._lacks order._overtaken order.has_more order.positions",
     "chooses a backup or a remedy": "as_of._consider plan._compared sets._has_same_history states.on_conflict_for",
-    "applies an accepted loss or ranks sources": "losses._covers losses._is_certain losses._is_outdated",
+    "applies an accepted loss or ranks sources": "losses._is_certain losses._is_outdated",
     "describes a verdict": "events._add_consumers events._purge_text cluster_loss._lost_of",
     "finds where a merge renumbers": "history._compare",
     "ends an incremental backup": "read.check_identity",

@@ -10,7 +10,6 @@ import asyncio
 import bisect
 import contextlib
 import dataclasses
-import math
 import typing as t
 
 from .._base.threads import in_thread
@@ -29,6 +28,9 @@ from .._repository.manifest import Manifest
 from .._snapshot.ranges import Ranges
 from .._snapshot.states import Durable, State, time_ns
 from .._snapshot.verdict import NEED_BACKUP, Counts, Evidence, Kind, Overlap, Question, Verdict, judge
+
+if t.TYPE_CHECKING:
+    from .._snapshot.v2.reader import Message
 
 
 def logged_merges(session: Session, now: State, records: merge_log.Merges) -> merge_log.Merges:
@@ -100,7 +102,7 @@ async def with_answers(
                 if question is Question.KEYS:
                     evidence = await _with_keys(js, stored, now, evidence)
                 else:
-                    evidence = await _with_reverted(js, stored, evidence, anywhere=verdict.replaced)
+                    evidence = await _with_absent(js, stored, evidence, anywhere=verdict.replaced)
         except ConnectionLostError:
             raise
         except NatsError:
@@ -135,16 +137,15 @@ async def _overlap(js: JetStream, before: State, now: State, *, counted: bool) -
 
 
 async def _with_keys(js: JetStream, stored: Stored, now: State, evidence: Evidence) -> Evidence:
-    subjects: dict[int, float] = {}
+    subjects: set[int] = set()
     async for page in subject_pages(js, now.stream, ">", f"stream {now.stream}"):
-        # The list has no times. `Question.REVERTED` finds the keys whose revision is an older one.
-        subjects.update(dict.fromkeys((hash(one.encode("utf-8", "surrogateescape")) for one in page), math.inf))
+        subjects.update(hash(one.encode("utf-8", "surrogateescape")) for one in page)
     # Keys expire while they are listed.
     at_ns = time_ns((await js.stream_info(now.stream)).server_now())
     return evidence._replace(keys=await in_thread(lambda _stop: stored.keys(now, subjects, at_ns)))
 
 
-async def _with_reverted(js: JetStream, stored: Stored, evidence: Evidence, *, anywhere: bool) -> Evidence:
+async def _with_absent(js: JetStream, stored: Stored, evidence: Evidence, *, anywhere: bool) -> Evidence:
     """Without `anywhere`, only messages after the end of the overlap can be absent."""
     name, slots = stored.state.stream, asyncio.Semaphore(AT_ONCE)
     if anywhere:
@@ -154,24 +155,24 @@ async def _with_reverted(js: JetStream, stored: Stored, evidence: Evidence, *, a
         held = Ranges.span(1, evidence.overlap.last_seq)
     else:
         return evidence
-    absent = await in_thread(lambda _stop: stored.absent_from(held, evidence.at_ns))
-    if absent is None:
+    gone = await in_thread(lambda _stop: stored.absent_from(held, evidence.at_ns))
+    if gone is None:
         return evidence
 
-    async def next_of(subject: str, sequence: int) -> tuple[int, float]:
-        async with slots:
-            one = await js.message(name, sequence, next_of=subject, payload=False)
-        return (one.sequence, time_ns(one.time)) if one and one.subject == subject else (0, math.inf)
+    async def times_of(subject: str, last: Message) -> list[int]:
+        """Those of its first message, and of the later ones in which `last` can be after a merge has moved it."""
+        times, sequence = list[int](), 1
+        while not times or times[-1] < last.time_ns:
+            async with slots:
+                one = await js.message(name, sequence, next_of=subject, payload=False)
+            if one is None or one.subject != subject:
+                break
+            times.append(time_ns(one.time))
+            sequence = max(one.sequence + 1, last.sequence)
+        return times
 
-    async def count_reverted(subject: str, revisions: list[tuple[int, int]]) -> int:
-        (sequence, last_ns), (_first, first_ns) = revisions[-1], await next_of(subject, 1)
-        # A merge of an older backup can have moved the revision to a higher sequence.
-        sequence, found_ns = sequence - 1, first_ns
-        while found_ns < last_ns:
-            sequence, found_ns = await next_of(subject, sequence + 1)
-        return 0 if found_ns == last_ns else sum(first_ns < time for _sequence, time in revisions)
-
-    return evidence._replace(reverted=sum(await asyncio.gather(*(count_reverted(*one) for one in absent.items()))))
+    times = await asyncio.gather(*(times_of(subject, own[-1]) for subject, own in gone.last.items()))
+    return evidence._replace(absent=gone.compared(dict(zip(gone.last, times))))
 
 
 def live_overlap(session: Session) -> FindOverlap:

@@ -35,7 +35,7 @@ from .._repository.local.sets import (
     set_name,
 )
 from .._repository.local.stream_directory import directory_of
-from .._repository.local.vanished import MAY_BE_LOSS, known_kind, loss_notes, unconfirmed, vanished_streams
+from .._repository.local.vanished import known_kind, loss_notes, unconfirmed, vanished_streams
 from .._repository.manifest import Manifest, load_manifest
 from .._repository.prune import UNVERIFIED, before_suspects
 from .._repository.repository import Repository
@@ -58,7 +58,7 @@ def may_have_lost(result: StreamResult) -> bool:
     """Whether a stream has to be compared with its previous backup. An incremental backup rules out most losses."""
     if result.new_messages is None:
         return result.status != "unchanged"
-    return any(note.cause == MAY_BE_LOSS for note in result.warnings)
+    return any(note.kind == "stream_purged" for note in result.warnings)
 
 
 class SetBackup(AccountBackup):
@@ -352,7 +352,7 @@ class SetBackup(AccountBackup):
                 return judge(state_of(manifest), None, Evidence(time_ns(self._moment)))
             is_purged = saved is not None and any(note.kind == "stream_purged" for note in saved.warnings)
             always = [*([Question.END] if saved else ()), *([Question.KEYS] if is_purged else ())]
-            always += [Question.REVERTED] if saved and not self._is_interval else []
+            always += [Question.ABSENT] if saved and not self._is_interval else []
             # The plan has looked into a purge. Doing that again matters only if it may protect the set.
             for_purges = is_purged or (known is not None and not self._is_interval)
             log = logs.merges(stream)

@@ -16,7 +16,6 @@ from .._base.times import with_both_names
 from .._nats.model import Json, StreamState
 from .manifest import Manifest
 
-
 #: An incremental backup did not know the earlier deletions, so it may lack a message that has returned.
 NO_CACHE = "no_cache"
 

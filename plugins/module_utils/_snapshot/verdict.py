@@ -51,14 +51,14 @@ class Question(enum.Enum):
     #: An `Overlap` without the counts. It usually takes one request.
     END = enum.auto()
     COUNT = enum.auto()
-    #: How many messages of the earlier state are absent, although an older one with their subject is there.
-    REVERTED = enum.auto()
+    #: `Absent`.
+    ABSENT = enum.auto()
     #: `Keys`.
     KEYS = enum.auto()
 
 
 #: For these, the backup has to be read.
-NEED_BACKUP = frozenset((Question.REVERTED, Question.KEYS))
+NEED_BACKUP = frozenset((Question.ABSENT, Question.KEYS))
 
 
 class Counts(t.NamedTuple):
@@ -86,8 +86,15 @@ class Overlap(t.NamedTuple):
     counts: Counts | None = None
 
 
+class Absent(t.NamedTuple):
+    """The `messages` of a backup whose sequences are empty. For the `reverted` ones, their subject has an older one."""
+
+    messages: int
+    reverted: int
+
+
 class Keys(t.NamedTuple):
-    """Keys of a bucket's backup that have lost their last revision, and have no later one, not even a delete marker.
+    """Keys of a bucket's backup that have no revision any more, not even a delete marker.
 
     `vanished` had a value that has not expired. `obsolete` are the others.
     """
@@ -126,7 +133,7 @@ class Evidence(t.NamedTuple):
     known: Kind | None = None
     released: bool = False
     overlap: Overlap | None = None
-    reverted: int | None = None
+    absent: Absent | None = None
     keys: Keys | None = None
     earlier: t.Sequence[State] = ()
     kept_running: bool = False
@@ -275,6 +282,32 @@ class _Case:
             self._wants.add(Question.COUNT)
         return counts
 
+    def _left(self) -> int | None:
+        """How many messages of the earlier state the stream has. It is an upper limit if `_may_count_others`."""
+        if (counts := self._counts()) is None:
+            return None
+        absent = self._absent() if self._has_filled_gaps() and not self._is_shifted() else None
+        return min(counts.messages, self._before.messages - (absent.messages if absent else 0))
+
+    def _has_filled_gaps(self) -> bool:
+        """Whether messages can have returned between those of the earlier state, and make up for absent ones."""
+        before = self._before
+        has_gaps = before.last_seq - before.first_seq + 1 > before.messages
+        return has_gaps and self._replaced and (self._is_merged() or not self._is_logged)
+
+    def _is_shifted(self) -> bool:
+        """Whether a merge has given the messages of the earlier state higher sequences."""
+        end = self._evidence.overlap
+        return end is not None and end.last_seq > self._before.last_seq
+
+    def _may_count_others(self) -> bool:
+        return self._has_filled_gaps() and (self._evidence.absent is None or self._is_shifted())
+
+    def _absent(self) -> Absent | None:
+        if self._evidence.absent is None:
+            self._wants.add(Question.ABSENT)
+        return self._evidence.absent
+
     def _keys(self) -> Keys | None:
         if self._evidence.keys is None:
             self._wants.add(Question.KEYS)
@@ -341,9 +374,7 @@ class _Case:
             return 0
         if not self._replaced and (evidence.kept_running or not self._lacks_end()):
             return 0
-        if evidence.reverted is None:
-            self._wants.add(Question.REVERTED)
-        return evidence.reverted or 0
+        return absent.reverted if (absent := self._absent()) else 0
 
     def _lacks_end(self) -> bool:
         """Whether the last message of the earlier state can be absent."""
@@ -415,13 +446,13 @@ class _Case:
             return Verdict(Kind.UNKNOWN, lost=self._retained)
         if self._reverted:
             is_back = False
-        elif is_back and known is Kind.INCOMPLETE and Question.REVERTED in self._wants:
+        elif is_back and known is Kind.INCOMPLETE and Question.ABSENT in self._wants:
             is_back = None
         if is_back:
             return self._of_same_stream()
-        counts = self._evidence.overlap and self._evidence.overlap.counts
-        left = counts.messages if counts else self._most_left() if self._replaced else 0
-        lost = max(1, min(self._retained, max(0, self._before.messages - left) + self._reverted))
+        is_counted = self._evidence.overlap and self._evidence.overlap.counts
+        left = (self._left() if is_counted else self._most_left() if self._replaced else 0) or 0
+        lost = max(1, min(self._retained, max(self._before.messages - left, self._reverted)))
         if known is Kind.PURGED:
             keys = self._evidence.keys
             return Verdict(Kind.PURGED, lost=keys.vanished + self._reverted if keys else lost, removal=self._removal)
@@ -465,9 +496,9 @@ class _Case:
             return True  # they are back, or would have expired by now
         if self._known is Kind.INCOMPLETE and now.first_ts > before.first_ts and self._evidence.restores:
             return False
-        if not (counts := self._counts()) or not (end := self._evidence.overlap):
+        if (left := self._left()) is None or not (end := self._evidence.overlap):
             return False if went.purged > self._new else None
-        absent = before.messages - counts.messages
+        absent = before.messages - left
         if absent <= 0:
             # Messages of another backup, or older revisions, can make up for the absent ones.
             is_mixed = self._ends_otherwise() or any(one.is_merge and not one.own for one in self._evidence.restores)
@@ -480,7 +511,8 @@ class _Case:
         if end.last_ns != before.last_ts:
             return None if went.cause else False
         if now.traits.queue:
-            return self._deliveries() >= absent or None
+            # A merge keeps the live consumers, whose deliveries can be from before the loss.
+            return (not self._is_merged() and self._deliveries() >= absent) or None
         return False if min(went.purged, absent - went.oldest) > 0 else None if went.cause else True
 
     def _deliveries(self) -> int:
@@ -501,11 +533,9 @@ class _Case:
             return Verdict(Kind.PURGED if is_purged else Kind.CONTINUED, removal=went, hidden_by=went.cause)
         if self._is_bucket and (went.messages or self._replaced):
             lost, hidden_by = self._purged_keys()
-        elif went.purged or (merged and not self._is_logged):
+        elif went.purged or (merged and (self._has_filled_gaps() or not self._is_logged)):
             lost = self._purged_messages()
-            # Returned messages can make up for purged ones, if they lie between those of the earlier state.
-            has_gaps = before.last_seq - before.first_seq + 1 > before.messages
-            hidden_by = went.cause or ("merge" if merged and has_gaps and not self._is_logged else "")
+            hidden_by = went.cause or ("merge" if merged and self._may_count_others() else "")
         else:
             lost, hidden_by = 0, went.cause
         if not (lost or (went.purged and not (self._replaced or self._is_bucket))):
@@ -521,8 +551,8 @@ class _Case:
         before, now, went = self._before, self._now, self._removal
         if not self._survives or not (self._new or self._replaced):
             absent = before.messages - (now.messages if self._survives else 0)
-        elif counts := self._counts():
-            absent = before.messages - counts.messages
+        elif (left := self._left()) is not None:
+            absent = before.messages - left
         else:
             # Nothing would end the alarm of a stream that is restored already.
             absent = before.messages - (self._most_left() if self._replaced else 0)

@@ -155,6 +155,19 @@ def test_a_purge_across_a_corrupt_message(make_server: MakeServer, tmp_path: Pat
     assert intact <= readable(server, 195) <= set(range(104, 196))
 
 
+def test_a_purge_makes_a_corrupt_message_the_first(make_server: MakeServer, tmp_path: Path) -> None:
+    server, path = make_server(), tmp_path / "APP"
+    fill(server, 200)
+    rounds.backup_account(server, path, **INCREMENTAL)
+    corrupt(server, 2)
+    rounds.ask(server, "STREAM.PURGE.ONE", {"filter": "one.0"})
+    assert rounds.ask(server, "STREAM.INFO.ONE", None)["state"]["first_ts"].startswith("0001")
+    assert "new_messages" in rounds.of(rounds.backup_account(server, path, **INCREMENTAL), "ONE")
+    rounds.delete_all(server)
+    rounds.restore_account(server, path, set="latest")
+    assert readable(server, 200) == {one for one in range(1, 201) if one % 3 != 1}
+
+
 def test_a_consolidation_that_copies_blocks_unread(make_server: MakeServer, tmp_path: Path) -> None:
     server, path, merged = damaged(make_server, V2), tmp_path / "APP", tmp_path / "merged"
     intact = chain(server, path, gap=False)

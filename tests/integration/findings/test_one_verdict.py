@@ -307,6 +307,33 @@ def test_jobs_that_leave_after_their_merge_leave_doubt(make_server, tmp_path):
     assert scene.doubts() == [("JOBS", "acknowledgements")]
 
 
+@pytest.mark.parametrize(("name", "word"), [("S", "stream_purged"), ("JOBS", "loss_unproven")])
+def test_messages_that_a_rollback_returns_make_up_for_no_lost_ones(make_server, tmp_path, name, word):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name)
+    for sequence in (3, 5, 7, 9):
+        scene.ask(f"STREAM.MSG.DELETE.{name}", {"seq": sequence})
+    scene.first = scene.backup(given_up=[name])["set"]
+    assert scene.findings() == []
+    scene.play("old_disk hot_key")
+    scene.merge(since="15")
+    scene.unlogged()
+    assert [one["id"] for one in scene.findings()] == [word]
+    scene.night()
+    assert scene.keeps_first()
+
+
+@pytest.mark.parametrize("mode", ["full", "incremental"])
+def test_merged_messages_make_up_for_no_later_purge(make_server, tmp_path, mode):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S", mode)
+    scene.publish("S", 200, "more")
+    scene.first = scene.night()["set"]
+    scene.compact(range(3, 7))
+    scene.play("night merge")
+    scene.compact([10])
+    assert rounds.warned(scene.night(), "stream_purged", messages=1)
+    assert {one["id"] for one in scene.findings()} == {"stream_purged"}
+
+
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
     scene.write([3])

@@ -294,41 +294,36 @@ def _is_named(source: Earlier, entries: t.Sequence[Accepted]) -> bool:
 
 def _is_accepted(loss: _Loss, now: State | None, entries: t.Sequence[Accepted]) -> bool:
     """`entries`: those of the stream."""
-    source = loss.earlier
-
-    def is_left_out(entry: Accepted) -> bool:
-        """A restore gives up what it leaves out, but neither an earlier loss that backups show, nor a later one."""
-        if entry.last_seq is None or not source.path:
-            return True
-        is_earlier = source.protected and (entry.until or 0) > source.lost_by
-        return not is_earlier and (loss.verdict.is_broken or source.state.last_seq > entry.last_seq)
-
-    return any(_covers(one, loss, now) for one in entries if _is_named(source, entries) or is_left_out(one))
+    is_named = _is_named(loss.earlier, entries)
+    return any(_covers(one, loss, now, is_named=is_named) for one in entries)
 
 
-def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
+def _covers(confirmed: Accepted, loss: _Loss, now: State | None, *, is_named: bool = False) -> bool:
     """Whether a person has confirmed all that is missing."""
-    if confirmed.until is not None and loss.earlier.taken > confirmed.until:
+    source, verdict = loss
+    if confirmed.until is not None and source.taken > confirmed.until:
         return False
     if confirmed.extent is not None and _purged_since(loss, confirmed.until or 0) > confirmed.extent:
         return False
     if confirmed.purges:
         # A stored entry has a time, and stands for all that was not certain when a person accepted the stream's loss.
-        return not _is_certain(loss, now) if confirmed.until else loss.verdict.kind is Kind.PURGED
+        return not _is_certain(loss, now) if confirmed.until else verdict.kind is Kind.PURGED
     if confirmed.last_seq is None:
-        return not (confirmed.in_set and (loss.earlier.recovery_point or loss.earlier.path == confirmed.spared))
-    if loss.earlier.path and not loss.verdict.is_certain:
-        return False  # the missing messages are not those after a sequence
-    if now is None:
-        return confirmed.last_seq == 0
-    if now.last_seq < confirmed.last_seq:
-        return False
+        return not (confirmed.in_set and (source.recovery_point or source.path == confirmed.spared))
     # Restored up to there: an older backup also begins with an earlier sequence. But no message there is younger.
     until = int((confirmed.until or 0) * 1e9)
-    then = State(*now.key, last_seq=confirmed.last_seq, last_ts=until, seen_ns=until and until + CLOCKS_NS)
+    then = State(*source.state.key, last_seq=confirmed.last_seq, last_ts=until, seen_ns=until and until + CLOCKS_NS)
+    if source.path and not verdict.is_certain:
+        return False  # the missing messages are not those after a sequence
+    # A restore gives up what it leaves out, but neither an earlier loss that backups show, nor a later purge.
+    is_earlier = source.protected and (confirmed.until or 0) > source.lost_by
+    if source.path and not is_named and (is_earlier or not (verdict.is_broken or judge(source.state, then).behind)):
+        return False
+    if now is None:
+        return confirmed.last_seq == 0
     since = judge(then, now)
     # A stream that was created again since has also lost the messages up to there.
-    return not since.reused and (since.descends or not confirmed.last_seq)
+    return not since.is_broken and (since.descends or not confirmed.last_seq)
 
 
 def _possible_losses(

@@ -10,10 +10,11 @@ import collections
 import contextlib
 import typing as t
 
+from ..._snapshot.batch import Batch, messages_of, sequences_of
 from ..._snapshot.errors import FormatError
 from ..._snapshot.removal import is_marker
 from ..._snapshot.states import State
-from ..._snapshot.verdict import Counts, Evidence, Keys, Overlap, Question, Restore, Verdict
+from ..._snapshot.verdict import Absent, Counts, Evidence, Keys, Overlap, Question, Restore, Verdict
 from ..._store.place import StoreError
 from ..errors import BackupError
 from ..local.chain import open_messages
@@ -21,7 +22,6 @@ from ..local.merge_log import Merges
 from .backup import inspect
 
 if t.TYPE_CHECKING:
-    from ..._snapshot.batch import Batch
     from ..._snapshot.ranges import Ranges
     from ..._snapshot.v2.reader import Message
 
@@ -56,13 +56,29 @@ def restores_since(before: State, backup: str, merges: Merges) -> list[Restore]:
 
 
 def is_urgent(verdict: Verdict, evidence: Evidence) -> bool:
-    """Whether the counts, or an earlier comparison, suggest a loss."""
-    return bool(verdict.is_loss or verdict.removal.purged or evidence.known)
+    """Whether the counts, an earlier comparison, or a merge that may be partial suggest a loss."""
+    may_be_partial = verdict.merged and Question.ABSENT in verdict.wants
+    return bool(verdict.is_loss or verdict.removal.purged or evidence.known or may_be_partial)
 
 
 def is_worth_reading(state: State, *, urgent: bool) -> bool:
     """Whether an answer justifies reading the backup with this state."""
     return state.bytes <= (_LARGE if urgent else _SMALL) and state.subjects <= _MOST_KEYS
+
+
+class Gone(t.NamedTuple):
+    """The `messages` of a backup whose sequences a later state lacks. `last`: the last unexpired ones, by subject."""
+
+    messages: int
+    last: dict[str, list[Message]]
+
+    def compared(self, times: t.Mapping[str, t.Sequence[int]]) -> Absent:
+        """`times`: for these subjects, that of the later state's first message, and of any moved one in `last`."""
+        reverted = 0
+        for subject, own in self.last.items():
+            if (held := times.get(subject)) and own[-1].time_ns not in held:
+                reverted += sum(held[0] < one.time_ns for one in own)
+        return Absent(self.messages, reverted)
 
 
 class Stored(t.NamedTuple):
@@ -105,45 +121,55 @@ class Stored(t.NamedTuple):
             return Overlap(*last, *following, Counts(inside, start, self.state.last_seq - before.last_seq - later))
         return None
 
-    def subjects(self) -> dict[int, float] | None:
-        """The time of each subject's last message, by the hash of the subject."""
+    def subjects(self) -> set[int] | None:
+        """The hashes of its subjects."""
         with contextlib.suppress(*_UNREADABLE):
-            return {hash(name): time for batch in self._batches() for name, time in zip(batch.subjects, batch.times)}
+            return {hash(one) for batch in self._batches() for one in batch.subjects}
         return None
 
-    def keys(self, now: State, subjects: t.Mapping[int, float], at_ns: int) -> Keys | None:
-        """Its keys that a later state lacks. `subjects`: those of that state, as the method of that name has them."""
+    def keys(self, now: State, subjects: t.Container[int], at_ns: int) -> Keys | None:
+        """Its keys that a later state lacks. `subjects`: the hashes of that state's subjects."""
         rules = [one.traits.rules for one in (self.state, now) if one.traits.rules]
         has_value: dict[int, bool] = {}
         with contextlib.suppress(*_UNREADABLE):
             for batch in self._batches():
-                absent = batch.where(
-                    subjects.get(hash(name), 0) < time for name, time in zip(batch.subjects, batch.times)
-                )
+                absent = batch.where(hash(one) not in subjects for one in batch.subjects)
                 for subject, one in zip(absent.subjects, absent.messages(payloads=False)):
                     is_gone = is_marker(one.header) or any(each.expired(one, at_ns) for each in rules)
                     has_value[hash(subject)] = not is_gone
             return Keys(vanished := sum(has_value.values()), len(has_value) - vanished)
         return None
 
-    def absent_from(self, held: Ranges, at_ns: int) -> dict[str, list[tuple[int, int]]] | None:
-        """The sequences and times of its last messages that are neither `held` nor expired, by subject."""
-        rules = self.state.traits.rules
+    def absent_from(self, held: Ranges, at_ns: int) -> Gone | None:
+        """Its messages whose sequences are not `held`."""
+        rules, messages = self.state.traits.rules, 0
         last: collections.deque[Message] = collections.deque(maxlen=_MOST_ABSENT)
         with contextlib.suppress(*_UNREADABLE):
             for batch in self._batches():
-                absent = batch.without(held).messages(payloads=False)
-                last.extend(one for one in absent if not (rules and rules.expired(one, at_ns)))
-            found: dict[str, list[tuple[int, int]]] = {}
+                messages += len(absent := batch.without(held))
+                last.extend(one for one in absent.messages(payloads=False) if not (rules and rules.expired(one, at_ns)))
+            gone = Gone(messages, {})
             for one in last:
-                found.setdefault(one.subject, []).append((one.sequence, one.time_ns))
-            return found
+                gone.last.setdefault(one.subject, []).append(one)
+            return gone
+        return None
+
+    def _lacks(self, earlier: Stored, at_ns: int) -> Absent | None:
+        with contextlib.suppress(*_UNREADABLE):
+            if gone := earlier.absent_from(sequences_of(self._batches()), at_ns):
+                times: dict[str, list[int]] = {}
+                subjects = {one.encode("utf-8", "surrogateescape") for one in gone.last}
+                for one in messages_of((batch.with_subjects(subjects) for batch in self._batches()), payloads=False):
+                    times.setdefault(one.subject, []).append(one.time_ns)
+                return gone.compared(times)
         return None
 
     def answer(self, question: Question, earlier: Stored, evidence: Evidence) -> Evidence:
         """The evidence with the answer to a question about an `earlier` recovery point."""
+        at_ns = max(evidence.at_ns, self.state.read_ns)
+        if question is Question.ABSENT:
+            return evidence._replace(absent=self._lacks(earlier, at_ns))
         if question is not Question.KEYS:
             return evidence._replace(overlap=self.overlap(earlier.state))
         subjects = self.subjects()
-        at_ns = max(evidence.at_ns, self.state.read_ns)
         return evidence if subjects is None else evidence._replace(keys=earlier.keys(self.state, subjects, at_ns))

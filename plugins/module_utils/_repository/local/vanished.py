@@ -23,8 +23,6 @@ from .sets import BackupSet
 Verdicts = t.Mapping[tuple[str, str], Verdict]
 # A purge can be deliberate. So one that may be a loss in disguise protects its set only for this long.
 _PURGE_KEPT = 30 * 86400 * SECOND
-#: The cause of a `purge_note` after which the previous set may need protection.
-MAY_BE_LOSS = "may_be_loss"
 _KINDS = {PURGED: Kind.PURGED, UNKNOWN: Kind.UNKNOWN, UNREADABLE: Kind.PURGED}
 
 
@@ -144,7 +142,7 @@ def purge_note(stream: str, verdict: Verdict) -> Note:
     """The warning of the first backup after a purge."""
     removed = count(verdict.lost, "message")
     text = f"stream {stream}: a {verdict.removed_by} has removed {removed} of its previous backup."
-    cause = MAY_BE_LOSS if verdict.may_mask_loss else "purged"
+    cause = "may_be_loss" if verdict.may_mask_loss else "purged"
     return Note("stream_purged", text, cause=cause, stream=stream, messages=verdict.lost)
 
 

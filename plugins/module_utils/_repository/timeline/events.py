@@ -175,11 +175,11 @@ class Timeline:
         logged = [one for one in b.merges if one.at <= b.state.read_ns]
         found = self._answers.get((a.key, b.key), Evidence())
         restores = restores_since(a.state, a.chain, logged)
-        evidence = evidence._replace(restores=restores, overlap=found.overlap, keys=found.keys)
+        evidence = evidence._replace(restores=restores, overlap=found.overlap, absent=found.absent, keys=found.keys)
         verdict = judge(a.state, b.state, evidence)
         # The backup run has asked the server about the end, and an ordinary purge is clear without an exact count.
         needs_count = verdict.replaced or evidence.known or (found.keys and found.keys.vanished)
-        for question in verdict.wants & {Question.KEYS, *([Question.COUNT] if needs_count else [])}:
+        for question in verdict.wants & {Question.KEYS, *((Question.COUNT, Question.ABSENT) if needs_count else ())}:
             self.doubts.append(Doubt(a, b, question, is_urgent(verdict, evidence)))
         return verdict
 

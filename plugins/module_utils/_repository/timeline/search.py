@@ -28,7 +28,7 @@ from ..._nats.model import Json, StreamState
 from ..._snapshot.errors import FormatError
 from ..._snapshot.increments.reader import Moment, indexed_moments
 from ..._snapshot.reader import open_snapshot
-from ..._snapshot.verdict import Evidence, Question
+from ..._snapshot.verdict import NEED_BACKUP, Evidence
 from ..._store.place import StoreError
 from ..checks.compare import durables
 from ..checks.evidence import Stored, is_worth_reading
@@ -378,7 +378,7 @@ class Search:
 
     def _answer(self, doubt: Doubt) -> bool:
         a, b, question, is_urgent = doubt
-        read = (a, b) if question is Question.KEYS else (b,)
+        read = (a, b) if question in NEED_BACKUP else (b,)
         cost = sum(one.state.bytes + _OPENING + one.number * _INCREMENT for one in read)
         is_worth = all(is_worth_reading(one.state, urgent=is_urgent) for one in read)
         if (a.key, b.key, question) in self._asked or not is_worth or cost > self._budgets[is_urgent]:

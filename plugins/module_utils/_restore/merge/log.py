@@ -101,7 +101,7 @@ async def hidden_loss(job: RestoreJob, info: StreamInfo) -> str:
     path, manifest, records = await in_thread(read)
     if manifest is None or (newest := merge_log.backup_id(manifest)) == id_of(job.backup):
         return ""
-    always = (Question.END, Question.REVERTED)
+    always = (Question.END, Question.ABSENT)
     verdict = await judge_live(job.replaced.session, manifest, info, records, path=path, always=always)
     return newest if verdict.protects else ""
 

@@ -14,6 +14,7 @@ import dataclasses
 
 from ..._nats.model import Json, StreamInfo, StreamState
 from ..._snapshot.ranges import Ranges
+from ..._snapshot.states import time_ns
 
 _ADDS = ("mirror", "sources", "allow_msg_schedules", "subject_delete_marker_ttl")
 
@@ -104,7 +105,8 @@ def state_differences(
     both = before.messages and now.messages
     if both and now.first < before.first:
         differ("first_seq")
-    if both and now.first == before.first and wanted.first_ts != found.first_ts:
+    # A server reports no time for a corrupt message, which an earlier part of the backup can have intact.
+    if both and now.first == before.first and time_ns(wanted.first_ts) and wanted.first_ts != found.first_ts:
         differ("first_ts")
     # After the last message is deleted, some versions keep its time, and others show that of the message before.
     if both and before == now and exact and not before.holes and wanted.last_ts != found.last_ts:
