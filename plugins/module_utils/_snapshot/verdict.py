@@ -284,10 +284,16 @@ class _Case:
 
     def _left(self) -> int | None:
         """How many messages of the earlier state the stream has. It is an upper limit if `_may_count_others`."""
-        if (counts := self._counts()) is None:
-            return None
-        absent = self._absent() if self._has_filled_gaps() and not self._is_shifted() else None
-        return min(counts.messages, self._before.messages - (absent.messages if absent else 0))
+        if (counts := self._counts()) and self._has_filled_gaps() and not self._is_shifted():
+            self._absent()
+        return counts.messages - self._others() if counts else None
+
+    def _others(self) -> int:
+        """How many messages are known to have returned between those of the earlier state."""
+        end, absent = self._evidence.overlap, self._evidence.absent
+        if not (end and end.counts and absent and self._has_filled_gaps()) or self._is_shifted():
+            return 0
+        return max(0, end.counts.messages - (self._before.messages - absent.messages))
 
     def _has_filled_gaps(self) -> bool:
         """Whether messages can have returned between those of the earlier state, and make up for absent ones."""
@@ -429,7 +435,9 @@ class _Case:
         # A restore can rewind consumers, so their deliveries no longer prove a purge.
         durables = None if self._replaced else now.durables
         later = dataclasses.replace(now, durables=durables, read_ns=now.read_ns or at_ns)
-        return removal(before, later, self._evidence.earlier)
+        return removal(
+            dataclasses.replace(before, messages=before.messages + self._others()), later, self._evidence.earlier
+        )
 
     @property
     def _is_bucket(self) -> bool:

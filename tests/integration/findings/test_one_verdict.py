@@ -334,6 +334,18 @@ def test_merged_messages_make_up_for_no_later_purge(make_server, tmp_path, mode)
     assert {one["id"] for one in scene.findings()} == {"stream_purged"}
 
 
+@pytest.mark.parametrize("mode", ["full", "incremental"])
+def test_jobs_that_are_done_after_a_merge_into_gaps_are_no_loss(make_server, tmp_path, mode):
+    scene = Scene(make_server(), "directory", tmp_path).begin("JOBS", mode)
+    scene.compact(range(12, 18))
+    scene.play("night merge")
+    scene.work(8)
+    assert scene.findings() == []
+    night = scene.night()
+    assert (night["vanished"], rounds.warned(night, "stream_purged")) == ([], [])
+    assert (scene.findings(), scene.open_losses()) == ([], [])
+
+
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
     scene.write([3])
