@@ -389,7 +389,7 @@ def _failure(facts: Facts, runs: t.Sequence[RestoreRun]) -> str:
     if restoring.failures_of(runs):
         causes.append(restoring.describe_failures(runs))
     elif causes:
-        causes.append(f"Restored {text.count(len(restoring.restored(restoring.rows_of(runs, []))), 'stream')}.")
+        causes.append(f"Restored {text.count(len(restoring.restored(runs)), 'stream')}.")
     return " ".join([*causes, "Fix the cause, and rerun the runbook."]) if causes else ""
 
 
@@ -405,7 +405,7 @@ def _conclude_streams(facts: Facts) -> Draft:
     ages = [float(age) for one in backups if (age := one.get("age")) is not None]
     rpo = round(max(ages), 1) if ages else None
     report["details"] = {"target": decision.get("target"), "sources": decision.get("sources"), "rpo_seconds": rpo}
-    report["details"]["restored"] = restoring.restored(rows)
+    report["details"]["restored"] = restoring.restored(shown)
     report["details"]["restored_ids"] = given_up.restored_ids(runs)
     report["changed"] = any(
         one.get("changed") for one in (facts.get("pushed", {}), *(run["result"] for run in runs))

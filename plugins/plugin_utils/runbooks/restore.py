@@ -325,16 +325,7 @@ def conclude(facts: Facts) -> Draft:
         backups = restoring.backups_of(facts, variable="restore_streams")
     report["streams"] = rows = restoring.rows_of(shown, backups)
     report["lost"] = restoring.lost_before_merges(shown)
-    # Later runs take this list as accepted losses. Only a replacement was confirmed to leave out part of its backup.
-    ends = {(one["account"], one["stream"]): one.get("last_seq") or 0 for one in backups}
-    sources = {run["source"]["into"]: run["source"]["account"] for run in shown}
-    whole = (
-        one
-        for one in rows
-        if one["status"] == "replaced"
-        or (one["last_seq"] or 0) >= ends.get((sources[one["account"]], one["stream"]), 0)
-    )
-    report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(whole)}
+    report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(shown, backups)}
     report["details"]["restored_ids"] = given_up.restored_ids(runs)
     report["changed"] = any(run["result"].get("changed") for run in runs) or (check and bool(plan))
     failures = restoring.failures_of(runs)

@@ -120,7 +120,7 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
     stored = {} if store_options(own) else stored_backups(ask, own)
     backups = backups_in(own) if store_options(own) or stored.get("backups") else {}
     restored, runs = given_up.restored_now(facts.get("recovered")), facts.get("runs") or ()
-    restored += given_up.with_ids(restoring.restored(restoring.rows_of(runs, [])), given_up.restored_ids(runs))
+    restored += given_up.with_ids(restoring.restored(runs), given_up.restored_ids(runs))
     known, unchecked = known_before(ask, own, picture, restored)
     if why := loss.unreadable(stored):
         unchecked.append(verdict.not_checked("the backups", why))

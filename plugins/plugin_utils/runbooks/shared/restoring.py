@@ -716,36 +716,50 @@ def warnings_of(runs: t.Sequence[RestoreRun]) -> Warnings:
     return [one for run in runs for one in module_warnings(run["result"], run["source"]["into"])]
 
 
-def restored(rows: t.Iterable[Row]) -> list[str]:
-    """The streams that have the messages of their backup now, and how far, as `given_up.up_to` names them."""
-    return [given_up.up_to(row["account"], row["stream"], row["last_seq"]) for row in rows if row["status"] in _DONE]
+def _with_backups(
+    runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]
+) -> t.Iterator[tuple[Source, RestoredStream, Backup]]:
+    """Each stream of the runs, with its backup if that is among `backups`."""
+    stored = {(one["account"], one["stream"]): one for one in backups}
+    for run in runs:
+        for one in streams_of(run):
+            name = one["path"].rsplit("/", 1)[-1] if one.get("path") else one["stream"]
+            yield run["source"], one, stored.get((run["source"]["account"], name), {})
+
+
+def restored(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup] = ()) -> list[str]:
+    """The streams that have the messages of their backup now, and how far, as `given_up.up_to` names them.
+
+    Later runs take them as accepted losses. Only a replacement was confirmed to leave out the end of its backup.
+    """
+    return [
+        given_up.up_to(source["into"], one["stream"], one.get("last_seq"))
+        for source, one, backup in _with_backups(runs, backups)
+        if one["status"] in _DONE
+        and (one["status"] == "replaced" or (one.get("last_seq") or 0) >= (backup.get("last_seq") or 0))
+    ]
 
 
 def rows_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[Row]:
     """A row for each stream, with its backup and its present state."""
-    stored = {(one["account"], one["stream"]): one for one in backups}
     rows: list[Row] = []
-    for run in runs:
-        source = run["source"]
-        for one in streams_of(run):
-            name = one["path"].rsplit("/", 1)[-1] if one.get("path") else one["stream"]
-            backup = stored.get((source["account"], name), {})
-            row: Row = {
-                "account": source["into"],
-                "stream": one["stream"],
-                "status": one["status"],
-                "set": source["set"],
-            }
+    for source, one, backup in _with_backups(runs, backups):
+        row: Row = {
+            "account": source["into"],
+            "stream": one["stream"],
+            "status": one["status"],
+            "set": source["set"],
+        }
+        row.update(
+            {"messages": one.get("messages"), "last_seq": one.get("last_seq"), "consumers": one.get("consumers")}
+        )
+        if one["status"] in ("merged", "would_merge"):
+            merge = one["merge"]
             row.update(
-                {"messages": one.get("messages"), "last_seq": one.get("last_seq"), "consumers": one.get("consumers")}
+                {"returned": merge["returned"], "kept": merge["kept"], "held_seconds": merge.get("held_seconds")}
             )
-            if one["status"] in ("merged", "would_merge"):
-                merge = one["merge"]
-                row.update(
-                    {"returned": merge["returned"], "kept": merge["kept"], "held_seconds": merge.get("held_seconds")}
-                )
-            if one.get("recovery_point"):
-                row["recovery_point"] = one["recovery_point"]
-            moment = (one.get("selected") or {}).get("moment") or {}
-            rows.append({**row, "as_of": moment.get("from") or backup.get("current_at") or backup.get("finished_at")})
+        if one.get("recovery_point"):
+            row["recovery_point"] = one["recovery_point"]
+        moment = (one.get("selected") or {}).get("moment") or {}
+        rows.append({**row, "as_of": moment.get("from") or backup.get("current_at") or backup.get("finished_at")})
     return rows
