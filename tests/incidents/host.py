@@ -90,6 +90,10 @@ class Host:
         shutil.rmtree(self._home / "copy", ignore_errors=True)
         return shutil.copytree(self.repository, self._home / "copy", symlinks=True)
 
+    def delete_merge_logs(self) -> None:
+        for log in [*self._home.glob(f"*/{ACCOUNT}/merges/*.json"), *(self._home / "safety").rglob("merges.json")]:
+            log.unlink()
+
     def content(self, name: str, stream: str, spare: Server, *, damaged: bool) -> Messages | str:
         """What a client reads after a set is restored on the spare server, or the error of that restore."""
         if not (self.repository / ACCOUNT / name / stream).exists():

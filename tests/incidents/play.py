@@ -124,8 +124,15 @@ class Play:
     def _run_restores(self, commands: list[dict[str, Any]]) -> tuple[Messages, Report]:
         """Returns the messages that they have destroyed, and the last report."""
         done = [self._with_room(one) for one in commands]
+        recorded = all(one.get("restore_repository") in (None, str(self.host.repository)) for one in commands)
+        destroyed = self._truth.restored(self.world.read(), recorded=recorded)
+        if self._truth.restorable() and any(map(reports.merged_before, done)):
+            # The operator knows that these jobs were lost again, and not done.
+            self.host.delete_merge_logs()
+            done = [self._with_room(one) for one in commands]
+            destroyed |= self._truth.restored(self.world.read(), recorded=recorded)
         self._said = {}
-        return self._truth.restored(self.world.read()), done[-1]
+        return destroyed, done[-1]
 
     def _undo(self, first: str) -> None:
         """Follow the commands of the first tool that reports a loss."""

@@ -93,6 +93,11 @@ def left_out(report: Report) -> bool:
     return any(one["code"] == "limit_exceeded" for one in report["warning_details"])
 
 
+def merged_before(report: Report) -> bool:
+    """Whether a merge advises deleting the merge logs for jobs that an earlier one has returned."""
+    return any(one["cause"] == "merged_before" for one in report["warning_details"])
+
+
 def consent(report: Report) -> dict[str, Any] | None:
     """The variables with the confirmation that a restore asks for."""
     return next(iter(restores(report)), None) if report["outcome"] == "planned" else None

@@ -24,8 +24,8 @@ class Message(NamedTuple):
 
 
 Messages = frozenset[Message]
-# A server expires messages by a timer, and a report takes its time.
-_EXPIRY_MARGIN = 1.5
+# Seconds. A server expires messages by a timer, and the reports allow the clocks of servers to differ by this much.
+_EXPIRY_MARGIN = 2.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -71,6 +71,7 @@ class Truth:
         self._ever_held: set[Message] = set()
         self._wanted: Messages = frozenset()
         self._causes: dict[Message, str] = {}
+        self._unrecorded: dict[Message, str] = {}
 
     def keep(self, messages: Iterable[Message]) -> Messages:
         return self._limits.keep(messages, self._clock())
@@ -88,6 +89,7 @@ class Truth:
         self._see(seen)
         gone = self.keep(before.messages | seen.messages) & before.messages - seen.messages
         self._causes.update(dict.fromkeys(before.messages - seen.messages, cause))
+        self._causes.update({one: earlier for one, earlier in self._unrecorded.items() if one in self._causes})
         if before.unreadable and not seen.unreadable and cause.startswith("purge"):
             # The purge would have taken the corrupt messages even if they were intact.
             self._causes.update({one: cause for one, earlier in self._causes.items() if earlier == "flip_bit"})
@@ -95,9 +97,17 @@ class Truth:
             self.incidents.append(cause)
         return gone & self._wanted
 
-    def restored(self, seen: Seen) -> Messages:
-        """A restore has run. Returns the messages that it has destroyed."""
+    def restored(self, seen: Seen, *, recorded: bool = True) -> Messages:
+        """A restore has run. Returns the messages that it has destroyed.
+
+        Without `recorded`, the repository cannot know what has returned. If that is lost before the next backup, it
+        keeps the cause of its first loss.
+        """
         incidents = list(self.incidents)
+        if not recorded:
+            self._unrecorded.update(
+                (one, self._causes[one]) for one in self._causes.keys() & seen.messages - self.newest
+            )
         destroyed = self.incident("restore", seen)
         self.incidents = incidents + ["restore"] * bool(destroyed)
         return destroyed
@@ -109,7 +119,7 @@ class Truth:
         self._causes = {one: cause for one, cause in self._causes.items() if one not in seen.messages}
 
     def backed_up(self, sets: dict[str, Messages]) -> None:
-        self.sets = sets
+        self.sets, self._unrecorded = sets, {}
         self._ever_held.update(*sets.values())
 
     def undone(self) -> None:

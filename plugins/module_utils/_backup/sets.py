@@ -45,7 +45,7 @@ from .._snapshot.states import time_ns
 from .._snapshot.verdict import Evidence, Kind, Question, Verdict, judge
 from .._store.place import StoreError
 from .account import AccountBackup, AccountOptions
-from .continuity import judge_live, live_overlap
+from .continuity import judge_live, live_overlap, logged_merges
 from .options import BackupOptions
 from .order import left_behind
 from .plan import AS_BEFORE, UNLIMITED
@@ -283,6 +283,7 @@ class SetBackup(AccountBackup):
         logs = merge_log.MergeLogs(self._repository.merge_logs.records)  # a restore can have ended during this run
         intact = self._before_corruption(results)
         slots, verdicts = asyncio.Semaphore(AT_ONCE), dict[tuple[str, str], Verdict]()
+        returned: dict[str, list[str]] = {}
 
         async def compare(name: str) -> None:
             result, gone = by_name.get(name), noted.get(name)
@@ -295,6 +296,8 @@ class SetBackup(AccountBackup):
             is_new = previous and name in kept and not (gone and previous.name in gone.sets)
             if previous and is_new and (gone or result is None or may_have_lost(result)):
                 sets[previous.name] = None
+                returned[name] = [one for one in await self._restored_from(name, now, logs) if one not in sets]
+                sets.update(dict.fromkeys(returned[name]))
             sets.update({one: Kind.PURGED for one in intact.get(name, ()) if one not in known})
             for one, kind in sets.items():
                 async with slots:
@@ -307,13 +310,28 @@ class SetBackup(AccountBackup):
 
         await asyncio.gather(*map(compare, sorted({*kept, *noted} - (existing - listed.keys()))))
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
-        self._vanished = vanished_streams(self._writer.sets(), previous, existing, given_up, verdicts, intact)
+        self._vanished = vanished_streams(self._writer.sets(), previous, existing, given_up, verdicts, intact, returned)
         self.advice = {
             name: advised(listed[name].state, listed[name].config, several=bool(one.others))
             for name, one in self.vanished.items()
             if name in listed
         }
         return loss_notes(self.vanished)
+
+    async def _restored_from(
+        self, stream: str, now: StreamInfo | Manifest | None, logs: merge_log.MergeLogs
+    ) -> list[str]:
+        """The sets that were restored since the stream's last backup, if it has been lost again. That lacks them."""
+        session, since = self._session, time_ns(self._before()[stream].current_at)
+        target = merge_log.target_of(session.js, session.account, stream)
+        records = [one for one in logs.merges(stream) if one.target == target]
+        kept = logged_merges(session, state_of(now), records) if now else ()
+        if not (lost := [one for one in records if one.at > since and one not in kept]):
+            return []
+        names = merge_log.restored_sets(lost, [one.name for one in self._writer.sets()])
+        older = sorted(names - {os.path.basename(self._newest())})
+        await in_thread(lambda _stop: self._writer.open(older, (stream,)))
+        return older
 
     def _before_corruption(self, results: t.Sequence[StreamResult]) -> dict[str, list[str]]:
         """The sets that retention keeps for corrupt streams whose new backup is not suspect, which would end that.

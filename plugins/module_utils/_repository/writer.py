@@ -134,6 +134,9 @@ class SetWriter(abc.ABC):
     def sets(self) -> list[BackupSet]:
         """All sets, the oldest first. The newest usable one is open, and so are those that it protects."""
 
+    def open(self, names: t.Iterable[str], streams: t.Container[str]) -> None:  # noqa: B027 - a directory is open
+        """Make the manifests of `streams` in these sets readable, unless a set is damaged or for other keys."""
+
     def newest(self) -> BackupSet | None:
         """The newest usable set. While the repository is `unchanged`, this reads nothing."""
         return newest(self.sets())

@@ -70,7 +70,7 @@ async def restore_stream(
         await _protect_orphans(session, job)
         result = await _after_unfinished_merges(session, job)
         if result.status in ("created", "replaced"):
-            await log.note_restore(job)
+            await log.note_restore(job, replaced=result.status == "replaced")
         if (options.on_conflict == "merge" or result.status == "merged") and not check:
             result = dataclasses.replace(result, warnings=(*result.warnings, *await log.publish(job)))
     result = dataclasses.replace(result, warnings=(*result.warnings, *directory.warnings))

@@ -126,6 +126,7 @@ class Evidence(t.NamedTuple):
     `known`: the loss that an earlier comparison found. It stays until there is proof that the messages are back.
     `released`: a backup run has seen that proof. `earlier`: states up to the earlier one, the oldest first.
     `kept_running`: the stream's only server has not restarted since, so it has lost no disk.
+    `corrupt`: how many messages the earlier state counts, and its backup lacks.
     """
 
     at_ns: int = 0
@@ -137,6 +138,7 @@ class Evidence(t.NamedTuple):
     keys: Keys | None = None
     earlier: t.Sequence[State] = ()
     kept_running: bool = False
+    corrupt: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -546,6 +548,7 @@ class _Case:
             hidden_by = went.cause or ("merge" if merged and self._may_count_others() else "")
         else:
             lost, hidden_by = 0, went.cause
+        lost = lost or self._never_restored()
         if not (lost or (went.purged and not (self._replaced or self._is_bucket))):
             return Verdict(Kind.CONTINUED, removal=went, hidden_by=hidden_by)
         # A stream that came back empty keeps its creation time, and overwrites can hide its new first messages.
@@ -553,6 +556,13 @@ class _Case:
         emptied = overwritten and went.cause in ("overwrites", "ttl") and not self._evidence.kept_running
         may_mask = lost and (emptied or self._is_unlogged) and not (self._is_logged or self._evidence.known)
         return Verdict(Kind.PURGED, lost=lost, may_mask_loss=bool(may_mask), removal=went, hidden_by=hidden_by)
+
+    def _never_restored(self) -> int:
+        """How many messages are absent because the restored backup lacks them. No ordinary removal explains those."""
+        evidence = self._evidence
+        if not (evidence.corrupt and self._is_logged and all(one.own for one in evidence.restores)):
+            return 0
+        return 0 if (left := self._left()) is None else max(0, min(evidence.corrupt, self._before.messages - left))
 
     def _purged_messages(self) -> int:
         """How many messages of the earlier state were purged. Later ones are in no backup."""

@@ -73,12 +73,13 @@ def test_a_backup_that_missed_the_corruption_replaces_no_earlier_one(make_server
     assert pruned(path) & {older, good} == {good}
 
 
-@pytest.mark.parametrize("version", [V1, V2])
+@pytest.mark.parametrize(("version", "retention"), [(V1, "limits"), (V2, "limits"), (V2, "workqueue")])
 def test_the_advice_leads_from_a_suspect_backup_to_the_intact_one(
-    make_server: MakeServer, tmp_path: Path, version: str
+    make_server: MakeServer, tmp_path: Path, version: str, retention: str
 ) -> None:
     server, path = make_server(version=version), tmp_path / "APP"
-    fill(server, 50)
+    fill(server, 50, retention=retention)
+    rounds.create_consumers(server, "ONE", ["worker"])
     good = grow_and_back_up(server, path)["set"]
     corrupt(server, 7)
     suspect = grow_and_back_up(server, path)["set"]
@@ -88,7 +89,7 @@ def test_the_advice_leads_from_a_suspect_backup_to_the_intact_one(
         found = run_module("jetstream_cluster_info", {**server.connection(), "backups": [str(path)]})["findings"]
         for backup in (Path(one["backup"]) for one in found if one.get("on_conflict")):
             followed.append(backup.parent.name)
-            rounds.restore_stream(server, backup, on_conflict="merge")
+            rounds.restore_stream(server, backup, on_conflict="merge", allow_data_loss=retention != "limits")
     assert (followed, readable(server, 52)) == ([suspect, good], set(range(1, 53)))
 
 

@@ -124,6 +124,13 @@ class Scene(Repository):
     def merge(self, **options):
         self.bring_back(on_conflict="merge", allow_data_loss=True, **options)
 
+    def replace(self):
+        self.bring_back(on_conflict="replace")
+
+    def rewind(self):
+        (event,) = self.open_losses()
+        self.restore(before=event["recovery_point"], streams=[self.name], on_conflict="merge")
+
     def merge_end(self):
         self.merge(since="24")
 
@@ -291,7 +298,7 @@ def test_an_accepted_replacement_leaves_doubt_once_messages_are_removed(make_ser
     scene = Scene(make_server(), "directory", tmp_path).begin("S")
     scene.hot_key()
     scene.night()
-    scene.bring_back(on_conflict="replace")
+    scene.replace()
     given_up = scene.accepted(20)
     assert (scene.findings(given_up=given_up), scene.doubts(given_up=given_up)) == ([], [])
     scene.purge(keep=5)
@@ -344,6 +351,46 @@ def test_jobs_that_are_done_after_a_merge_into_gaps_are_no_loss(make_server, tmp
     night = scene.night()
     assert (night["vanished"], rounds.warned(night, "stream_purged")) == ([], [])
     assert (scene.findings(), scene.open_losses()) == ([], [])
+
+
+@pytest.mark.parametrize("steps", ["delete", "lose_store hot_key"], ids=named)
+@pytest.mark.parametrize(
+    ("kind", "undo"),
+    [("directory", "merge"), ("directory", "replace"), ("directory", "rewind"), ("encrypted", "merge")],
+)
+def test_restored_messages_that_are_lost_before_their_next_backup_keep_their_set(
+    make_server, tmp_path, kind, undo, steps
+):
+    scene = Scene(make_server(), kind, tmp_path).begin("S", "incremental")
+    scene.publish("S", 400, "more")
+    scene.first = scene.night()["set"]
+    scene.play(f"purge night {undo} {steps}")
+    for _night in range(2):
+        scene.publish("OTHER", 1)
+        assert ([one["set"] for one in scene.night()["vanished"]], scene.keeps_first()) == ([scene.first], True)
+    scene.merge()
+    assert (scene.night()["vanished"], scene.findings(), scene.open_losses()) == ([], [], [])
+
+
+def test_a_later_loss_hides_no_open_purge(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.purge(keep=5)
+    purged = scene.night()["set"]
+    scene.play("delete night")
+    scene.restore(set=purged, streams=["S"])
+    assert [(one["id"], one["backup"].split("/")[-2]) for one in scene.findings()] == [("stream_purged", scene.first)]
+
+
+def test_a_doubt_stays_a_doubt_after_a_certain_loss_is_undone(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("JOBS")
+    scene.play("lose_store new_key")
+    scene.merge(until="5")
+    scene.unlogged()
+    second = scene.night()
+    assert [one["cause"] for one in second["vanished"]] == ["unknown"]
+    scene.play("delete night")
+    scene.restore(set=second["set"], streams=["JOBS"])
+    assert scene.night()["vanished"] == second["vanished"]
 
 
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):

@@ -86,6 +86,11 @@ def _account_of(path: str) -> str:
     return os.path.dirname(os.path.dirname(path))
 
 
+def _content(state: State) -> tuple[int, int]:
+    """Tells the recovery points of a stream apart. A purge keeps the time of the last message."""
+    return state.last_ts, state.messages
+
+
 def _openers(history: StoredHistory) -> list[Opener]:
     from ..._repository.remote.check import StoreReader  # noqa: PLC0415  only stores need it, and it loads slowly
     from ..._repository.remote.repository import StoreRepository  # noqa: PLC0415
@@ -222,13 +227,13 @@ class Comparison:
             earlier = last.unproven.items()
             self._unproven.update(one for one in earlier if one[0][0] == account and one[1] != NOT_COMPARED)
         self._unproven.update({(account, stream): cause for stream, cause in search.ambiguities()})
-        noted = {(one.earlier.state.key, one.earlier.state.last_ts) for one in self._sources if one.earlier.protected}
+        noted = {(one.earlier.state.key, _content(one.earlier.state)) for one in self._sources if one.earlier.protected}
         for stream, event in sorted(search.losses(), key=lambda one: -one[1].messages):
             if not (isinstance(point := event.earlier, Point) and event.kind in _EVENTS):
                 continue
             # Before 1.4.0, a saved cluster state proved that much, and said nothing about purges.
             is_cleared = not since and event.kind != "purged" and event.later.first_ns < self._proven * 1e9
-            if is_cleared or ((account, stream), point.state.last_ts) in noted:
+            if is_cleared or ((account, stream), _content(point.state)) in noted:
                 continue
             # Also if the live stream has the messages again. It can lose them before they are backed up.
             self._unsettled.append(point.recovery_ns)
@@ -267,7 +272,7 @@ class Comparison:
         def from_logs() -> None:
             for source in (one for one in self._sources if one.earlier.state.key in live):
                 now = live[source.earlier.state.key]
-                source.add(at_ns=at_ns)
+                source.add(at_ns=at_ns, corrupt=source.earlier.corrupt.count)
                 self._add_restores(source, now)
                 verdict = judge(source.earlier.state, now, source.earlier.evidence)
                 if now.key in reachable and (verdict.wants or verdict.is_loss):

@@ -5,8 +5,8 @@
 """The merge log of a stream: what past merges returned, where its messages cannot show that.
 
 A queue deletes the returned jobs, and no consumer shows which messages it skipped. The log of a stream in backup sets
-is `<account>/merges/<hash>.json`. Any other backup has `merges.json` in its own directory. A log has no names
-and no message data, so an encrypted repository can store it in plain text.
+is `<account>/merges/<hash>.json`. Any other backup has `merges.json` in its own directory. A log names no stream
+and has no message data, so an encrypted repository can store it in plain text.
 
 A copy may lack the permission to read the log at its destination, and a merge can write there at the same time. So a
 copy never replaces a log. It adds the part `<hash>-<digest of its content>.json`, and a log is the union of its parts.
@@ -57,9 +57,15 @@ _RECORD = s.record(
 )
 # Earlier releases reject other fields in a record, so later ones are in parallel lists.
 _STREAM = ("created", "started")
+_OPTIONAL = ("obsolete", "set", "rewound")
 _LOG = s.record(
     {"merges": s.listed(_RECORD)},
-    {"streams": s.listed(s.record(dict.fromkeys(_STREAM, s.count), only=True)), "obsolete": s.listed(s.count)},
+    {
+        "streams": s.listed(s.record(dict.fromkeys(_STREAM, s.count), only=True)),
+        "obsolete": s.listed(s.count),
+        "set": s.listed(s.text),
+        "rewound": s.listed(s.flag),
+    },
 )
 
 
@@ -90,6 +96,9 @@ class MergeRecord:
     started: int = dataclasses.field(default=0, compare=False)
     #: As in `Restore`.
     obsolete: int = dataclasses.field(default=0, compare=False)
+    #: The backup set that it read, if any. `rewound`: it read an earlier recovery point than that set's own.
+    set: str = dataclasses.field(default="", compare=False)
+    rewound: bool = dataclasses.field(default=False, compare=False)
 
     def produced(self, created: int) -> bool:
         """Whether the stream with this creation time is its result, and not a namesake in another cluster.
@@ -224,13 +233,12 @@ def parse(content: bytes, path: str) -> list[MergeRecord]:
     try:
         log = formats.read_note(content, _LOG, path) if content else {"merges": []}
         streams = itertools.chain(log.get("streams", ()), itertools.repeat({}))
-        counts = itertools.chain(log.get("obsolete", ()), itertools.repeat(0))
         return [
             MergeRecord(
                 **{**one, **stream, **{name: Ranges.load(base64.b64decode(one[name])) for name in _RANGES}},
-                obsolete=obsolete,
+                **{name: log[name][at] for name in _OPTIONAL if at < len(log.get(name, ()))},
             )
-            for one, stream, obsolete in zip(log["merges"], streams, counts)
+            for at, (one, stream) in enumerate(zip(log["merges"], streams))
         ]
     except ValueError as exc:
         raise InvalidBackupError(
@@ -248,8 +256,9 @@ def extended(before: Merges, records: t.Iterable[MergeRecord]) -> bytes:
     ]
     log: dict[str, object] = {"merges": merges}
     log["streams"] = [{name: one.pop(name) for name in _STREAM} for one in merges]
-    if any(obsolete := [one.pop("obsolete") for one in merges]):
-        log["obsolete"] = obsolete
+    for name in _OPTIONAL:
+        if any(values := [one.pop(name) for one in merges]):
+            log[name] = values
     return b"" if after == before else json.dumps(s.stamped(log), indent=1).encode() + b"\n"
 
 
@@ -271,6 +280,15 @@ def in_effect(records: t.Iterable[MergeRecord], target: str, state: State) -> li
         if state.last_seq >= one.last_seq
         and not (state.messages and state.first_seq <= one.last_seq and state.first_ts > one.at)
     ]
+
+
+def restored_sets(records: t.Iterable[MergeRecord], names: t.Sequence[str]) -> set[str]:
+    """Those of the sets `names`, the oldest first, whose messages these merges and restores have returned."""
+    found: set[str] = set()
+    for one in (one for one in records if one.set in names):
+        at = names.index(one.set)
+        found.update(names[max(0, at - one.rewound) : at + 1])
+    return found
 
 
 def place_in(backup: Manifest) -> str:

@@ -38,12 +38,14 @@ def vanished_streams(
     given_up: t.Sequence[str],
     verdicts: Verdicts,
     intact: t.Mapping[str, t.Sequence[str]] = types.MappingProxyType({}),
+    returned: t.Mapping[str, t.Sequence[str]] = types.MappingProxyType({}),
 ) -> dict[str, Vanished]:
     """The vanished streams to note in the next set, after the set `previous`.
 
     `live`: the account's streams. `given_up`: globs of losses that a person accepts. `verdicts`: a set without one
     stays as it is, except that the last backup of a missing stream is protected. `intact`: for the streams that are
-    no longer suspect, the sets with the messages that were corrupt.
+    no longer suspect, the sets with the messages that were corrupt. `returned`: older sets that were restored since
+    `previous`.
     """
     if previous is None or previous.about is None:
         return {}
@@ -56,20 +58,17 @@ def vanished_streams(
         if gone and gone.given_up:
             gone = _while_restorable(gone, name, sets)
         elif gone:
-            ended = [one for one in gone.sets if _ends(gone, verdicts.get((name, one)), at)]
-            gone = gone.without([*ended, *(one for one in gone.sets if exists and one not in there)])
+            pruned = [one for one in gone.sets if exists and one not in there]
+            gone = _still_open(gone, {one: verdicts.get((name, one)) for one in gone.sets}, pruned, at)
         verdict = verdicts.get((name, previous.name))
-        is_lost = verdict.protects or verdict.may_mask_loss if verdict else not exists
-        if name in kept and is_lost:
-            cause = next((word for word, kind in _KINDS.items() if verdict and verdict.kind is kind), "")
-            if gone is None or gone.given_up:
-                gone = Vanished(previous.name, at, cause=cause)
-            elif all(kept[name] != _digest(there.get(one), name) for one in gone.sets):
-                # It lost messages again, which came after the first loss. The more serious cause counts.
-                cause = max(cause, gone.cause) if cause and gone.cause else ""
-                gone = dataclasses.replace(gone, others=tuple({*gone.others, previous.name}), cause=cause)
+        if name in kept and (_is_lost(verdict) if verdict else not exists):
+            if gone is None or gone.given_up or all(kept[name] != _digest(there.get(one), name) for one in gone.sets):
+                gone = _with_set(gone, previous.name, _cause_of(verdict), at)
         elif exists and name in accepted and (gone is None or gone.given_up):
             gone = _accepted_purge(sets, previous, verdict, at, is_named=name in given_up) or gone
+        for one in returned.get(name, ()):
+            if (own := verdicts.get((name, one))) and _is_lost(own):
+                gone = _with_set(gone, one, _cause_of(own), at)
         if sets_lost := [one for one in intact.get(name, ()) if (own := verdicts.get((name, one))) and own.is_loss]:
             gone = _with_unreadable(gone, sets_lost, at)
         if gone:
@@ -78,6 +77,34 @@ def vanished_streams(
                 gone, exists=exists, given_up=confirmed, others=tuple(sorted(gone.others))
             )
     return found
+
+
+def _still_open(
+    gone: Vanished, verdicts: t.Mapping[str, Verdict | None], pruned: list[str], at: str
+) -> Vanished | None:
+    """The entry without the sets that need no protection any more."""
+    ended = [one for one in gone.sets if _ends(gone, verdicts[one], at)]
+    left = gone.without([*ended, *pruned])
+    # An entry has the cause of its most serious loss, which can be the one that has ended.
+    is_unknown = left and ended and all(_cause_of(verdicts[one]) == UNKNOWN for one in left.sets)
+    return dataclasses.replace(left, cause=UNKNOWN) if left and is_unknown else left
+
+
+def _is_lost(verdict: Verdict) -> bool:
+    return verdict.protects or verdict.may_mask_loss
+
+
+def _cause_of(verdict: Verdict | None) -> str:
+    return next((word for word, kind in _KINDS.items() if verdict and verdict.kind is kind), "")
+
+
+def _with_set(gone: Vanished | None, name: str, cause: str, at: str) -> Vanished:
+    """The entry with the set of a further loss. The more serious cause counts."""
+    if gone is None or gone.given_up:
+        return Vanished(name, at, cause=cause)
+    first, *others = sorted({*gone.sets, name})
+    cause = max(cause, gone.cause) if cause and gone.cause else ""
+    return dataclasses.replace(gone, set=first, others=tuple(others), cause=cause)
 
 
 def _with_unreadable(gone: Vanished | None, sets: t.Sequence[str], at: str) -> Vanished:

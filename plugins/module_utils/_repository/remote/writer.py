@@ -176,11 +176,14 @@ class StoreWriter(SetWriter):
             unlisted = (name for name in protected - self._sets.keys() if readable_set(store, account, name))
             self._sets.update({name: BackupSet(name, os.path.join(path, name)) for name in unlisted})
             self._sets = dict(sorted(self._sets.items()))
-            for name in protected.intersection(self._sets) - {last.name}:
-                # If it cannot be opened, nobody learns that its streams are back. So it stays.
-                with contextlib.suppress(StoreError, InvalidBackupError):
-                    source = self._source_of(layout.read_set(store, account, name))
-                    self._sets[name] = self._outlines.open(source, last.about.vanished)
+            # If one cannot be opened, nobody learns that its streams are back. So it stays.
+            self.open(protected.intersection(self._sets) - {last.name}, last.about.vanished)
+
+    def open(self, names: t.Iterable[str], streams: t.Container[str]) -> None:
+        for name in names:
+            with contextlib.suppress(StoreError, InvalidBackupError):
+                source = self._source_of(layout.read_set(self._store, self._account, name))
+                self._sets[name] = self._outlines.open(source, streams)
 
     def _source_of(self, about: layout.StoredSet) -> Source:
         return Source(self._store, self._account, about, self._heir.identities(about.recipients), self._holdings.sizes)

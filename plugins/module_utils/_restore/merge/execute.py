@@ -133,7 +133,8 @@ class MergeExecution(_Merging):
         skipped = len(self.plan.choice.ways) - len(self.choice.ways)
         first, *later = again.ways[0 if again.proven else min(skipped, len(again.fallbacks)) :]
         self.choice = Choice(first, tuple(later), again.proven)
-        self.live.note_merge(sending, self._merge.record(log.target(self._js, self._job)))
+        record = self._merge.record(log.target(self._js, self._job))
+        self.live.note_merge(sending, log.with_source(self._job, record))
         self.sending = self._job = sending
         return rollback
 

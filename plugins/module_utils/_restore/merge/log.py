@@ -128,25 +128,33 @@ def with_result(js: JetStream, record: MergeRecord, info: StreamInfo, began: flo
     return dataclasses.replace(record, at=max(now, created), created=created, started=started)
 
 
+def with_source(job: RestoreJob, record: MergeRecord) -> MergeRecord:
+    """The record with the job's backup set. If the stream is lost before its next backup, that protects the set."""
+    manifest, until = job.backup.manifest, job.options.selection.until_ns
+    rewound = bool(manifest and manifest.chain and until and until < manifest.recovery_ns)
+    return dataclasses.replace(record, set=os.path.basename(set_of(job.backup)), rewound=rewound)
+
+
 def _of_restore(job: RestoreJob, info: StreamInfo) -> MergeRecord:
     js, last = job.replaced.session.js, min(job.backup.up_to, info.last_seq)
     record = MergeRecord(target(js, job), 0, time_ns(info.created), last, id_of(job.backup), plain=True)
-    return with_result(js, record, info, job.began)
+    return with_result(js, with_source(job, record), info, job.began)
 
 
-async def note_restore(job: RestoreJob) -> None:
+async def note_restore(job: RestoreJob, *, replaced: bool) -> None:
     """Record a complete restore where the stream may not show it.
 
     A queue or a bucket can have replaced all restored messages by the next backup, and then looks recreated. An origin
-    can have kept its creation time. If the record cannot be written, the next backup cannot tell a restore from a loss,
-    and new messages are a conflict.
+    can have kept its creation time. A `replaced` stream can have got messages that its last backup lacks. If the record
+    cannot be written, the next backup cannot tell a restore from a loss, and new messages are a conflict.
     """
     backup = job.backup
     if not (backup.manifest and _is_complete(job)):
         return
     with contextlib.suppress(OSError, NatsError, StoreError):
         turns_over = is_queue(backup.config) or Rules.of(backup.config).max_msgs_per_subject > 0
-        is_needed = job.name == backup.stream and ((turns_over and backup.state.messages) or await is_protected(job))
+        has_news = backup.state.messages and (turns_over or (replaced and set_of(backup)))
+        is_needed = job.name == backup.stream and (has_news or await is_protected(job))
         if not (is_needed or (backup.format == "V2" and job.name in job.target.sourced)):
             return
         info = await job.replaced.session.js.stream_info(job.name)
