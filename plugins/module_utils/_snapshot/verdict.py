@@ -309,7 +309,14 @@ class _Case:
         return end is not None and end.last_seq > self._before.last_seq
 
     def _may_count_others(self) -> bool:
-        return self._has_filled_gaps() and (self._evidence.absent is None or self._is_shifted())
+        """Whether `_left` can include messages that a merge has put into gaps, or into sequences that it has added."""
+        before, end = self._before, self._evidence.overlap
+        if self._has_filled_gaps():
+            return self._evidence.absent is None or self._is_shifted()
+        if not (end and end.counts and self._is_shifted()):
+            return False
+        added = end.last_seq - before.last_seq - max(0, end.counts.start - before.first_seq)
+        return end.counts.messages - added < before.messages <= end.counts.messages
 
     def _absent(self) -> Absent | None:
         if self._evidence.absent is None:
@@ -513,6 +520,7 @@ class _Case:
             # Messages of another backup, or older revisions, can make up for the absent ones.
             is_mixed = self._ends_otherwise() or any(one.is_merge and not one.own for one in self._evidence.restores)
             is_doubtful = (is_mixed or self._has_revisions) and end.last_ns != before.last_ts
+            is_doubtful = is_doubtful or (self._is_shifted() and self._may_count_others())
             return None if is_doubtful else end.next_seq > before.last_seq
         # The stream can have removed restored messages by itself. But each of them needs a reason.
         if self._is_bucket:

@@ -393,6 +393,14 @@ def test_a_doubt_stays_a_doubt_after_a_certain_loss_is_undone(make_server, tmp_p
     assert scene.night()["vanished"] == second["vanished"]
 
 
+def test_messages_that_a_merge_inserts_make_up_for_no_later_purge(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.play("old_disk hot_key new_key hot_key night merge")
+    assert (scene.findings(), scene.doubts()) == ([], [])
+    scene.compact(["new"])
+    assert scene.doubts() == [("S", "merge")]
+
+
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
     scene.write([3])
