@@ -152,6 +152,7 @@ ci:
   - integration/findings/test_one_verdict.py::test_a_loss_is_reported_until_it_is_undone[KV_b-lose_store-hot_key-stream_recreated-True-full]
   - integration/findings/test_one_verdict.py::test_a_loss_is_reported_until_it_is_undone[S-purge-stream_purged-False-full]
   - integration/findings/test_one_verdict.py::test_a_loss_is_reported_until_it_is_undone[JOBS-delete-night-part-stream_incomplete-True-full]
+  - integration/findings/test_one_verdict.py::test_messages_that_a_rollback_returns_make_up_for_no_lost_ones[JOBS-loss_unproven]
   - integration/backup/test_last_good_copy.py
   - integration/backup/test_busy_buckets.py::test_overwritten_keys_are_in_the_backup[2.15.3]
   - integration/backup/test_busy_buckets.py::test_a_user_who_may_only_take_snapshots[2.15.3-1-directory]
