@@ -313,7 +313,10 @@ vanished:
     set: {description: Last backup set that contains the lost messages., type: str}
     since: {description: When the loss was first detected (RFC 3339)., type: str}
     exists: {description: Whether the account has a stream of this name., type: bool}
-    others: {description: Backup sets that contain messages from later losses., type: list, elements: str}
+    others:
+      description: Backup sets that contain messages from later losses, or messages that were restored and lost again.
+      type: list
+      elements: str
     cause:
       description:
         - V(unknown) means that the stream was recreated or restored, and no message is left that shows which.

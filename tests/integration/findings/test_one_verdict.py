@@ -367,7 +367,8 @@ def test_restored_messages_that_are_lost_before_their_next_backup_keep_their_set
     scene.play(f"purge night {undo} {steps}")
     for _night in range(2):
         scene.publish("OTHER", 1)
-        assert ([one["set"] for one in scene.night()["vanished"]], scene.keeps_first()) == ([scene.first], True)
+        (gone,) = scene.night()["vanished"]
+        assert (scene.first in (gone["set"], *gone["others"]), scene.keeps_first()) == (True, True)
     scene.merge()
     assert (scene.night()["vanished"], scene.findings(), scene.open_losses()) == ([], [], [])
 

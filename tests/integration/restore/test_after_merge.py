@@ -121,7 +121,7 @@ def test_a_loss_after_the_merge_is_found(account, accident, saved):
     assert [(one["id"], one["on_conflict"]) for one in account.losses()] == [("stream_recreated", "merge")]
     (found,) = account.recover()["streams"]
     assert (found["status"], found["on_conflict"]) == ({"again": "other", "disk": "behind"}[accident], "merge")
-    assert [one["set"] for one in account.night()["vanished"]] == [last]
+    assert [(one["set"], one["others"]) for one in account.night()["vanished"]] == [(last, [] if saved else [first])]
 
 
 @BOTH

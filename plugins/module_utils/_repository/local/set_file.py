@@ -68,8 +68,8 @@ class Vanished:
 
     `set`: the last set with them; `since`: when a run first noticed it; `given_up`: when a person confirmed the
     loss, empty until then. `exists`: the account has a stream of that name. `others`: sets with messages that this
-    stream lost after `since`. `cause`: empty for a certain loss, `UNKNOWN` or `PURGED` if it only may be one.
-    `UNREADABLE`: the server has dropped corrupt messages.
+    stream lost after `since`, or that were restored since `set`. `cause`: empty for a certain loss, `UNKNOWN` or
+    `PURGED` if it only may be one. `UNREADABLE`: the server has dropped corrupt messages.
     """
 
     set: str
@@ -81,7 +81,7 @@ class Vanished:
 
     @property
     def sets(self) -> tuple[str, ...]:
-        """All protected sets, the oldest first."""
+        """All protected sets."""
         return (self.set, *self.others)
 
     def without(self, released: t.Container[str]) -> Vanished | None:

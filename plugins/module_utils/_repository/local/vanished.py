@@ -102,9 +102,8 @@ def _with_set(gone: Vanished | None, name: str, cause: str, at: str) -> Vanished
     """The entry with the set of a further loss. The more serious cause counts."""
     if gone is None or gone.given_up:
         return Vanished(name, at, cause=cause)
-    first, *others = sorted({*gone.sets, name})
     cause = max(cause, gone.cause) if cause and gone.cause else ""
-    return dataclasses.replace(gone, set=first, others=tuple(others), cause=cause)
+    return dataclasses.replace(gone, others=tuple({*gone.others, name} - {gone.set}), cause=cause)
 
 
 def _with_unreadable(gone: Vanished | None, sets: t.Sequence[str], at: str) -> Vanished:
