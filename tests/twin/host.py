@@ -11,10 +11,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from .case import Fault
+from .excuses import warnings_of
 from .system import until
 
 if TYPE_CHECKING:
     from .twins import Twins
+
+
+def _unproven(result: dict) -> set[str]:
+    return {one.stream for one in warnings_of(result) if (one.code, one.cause) == ("stream_went_back", "unproven")}
 
 
 class BackupHost:
@@ -27,13 +32,15 @@ class BackupHost:
         self.repository = self.source = remote if kind == "store" else local
         self.durable = local if kind == "directory" else remote
         self.copies, self.options, self._newest = kind == "copy", {}, ""
+        #: The streams of which the last backup or its copy could not tell whether they have lost messages.
+        self.unproven: set[str] = set()
 
     @property
     def backup_options(self) -> dict:
         return {"path": self.repository, "sets": True, **({} if self.copies else self.options)}
 
     async def after_backup(self, result: dict, given_up: list[str]) -> None:
-        self._newest = result["set"]
+        self._newest, self.unproven = result["set"], _unproven(result)
         await self.copy(given_up=given_up)
 
     async def copy(self, **options: object) -> None:
@@ -42,6 +49,7 @@ class BackupHost:
             result = await self._twins.module("jetstream_backup_copy", options, connects=False)
             if result.get("failed"):
                 raise Fault("copy_red", result["msg"])
+            self.unproven |= _unproven(result)
 
     async def prune(self) -> dict[str, list[str]]:
         """Keep as little as possible. Returns the backup sets that remain in each repository."""

@@ -433,6 +433,11 @@ def _lost(scene, warning):
     return warning.stream in scene.twins.lost
 
 
+@ORDINARY_BACKUP.rule("stream_went_back", "unproven")
+def _may_be_lost(scene, warning):
+    return _lost(scene, warning) or warning.stream in getattr(scene.twins, "unlogged", ())
+
+
 @ORDINARY_BACKUP.rule("stream_purged", "purged")
 def _purged(scene, warning):
     """Somebody has purged it or deleted a message, and it lacks at least so many messages of the previous backup."""

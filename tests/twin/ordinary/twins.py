@@ -22,7 +22,8 @@ _RARELY = (False, False, False, True)
 
 class OrdinaryTwins(Twins):
     """`taken`: what the workers of the second twin got between a loss and its merge. `requested`: what `redeliver` may
-    repeat. `declared_twice`: streams that were declared again before they had a consumer.
+    repeat. `declared_twice`: streams that were declared again before they had a consumer. `unlogged`: queues and
+    buckets that an apply has recreated. No merge log shows that they kept their messages.
     """
 
     verbs = VERBS
@@ -31,6 +32,7 @@ class OrdinaryTwins(Twins):
     def __init__(self, case, directory, collections_path):
         super().__init__(case, directory, collections_path)
         self.taken, self.requested, self.declared_twice, self._round = {}, {}, set(), 0
+        self.unlogged = set()
 
     def steps(self, phase):
         steps = (dict(one) for one in getattr(self.case, phase))
@@ -50,6 +52,8 @@ class OrdinaryTwins(Twins):
         await self.busy_backup(mode)
         await self.both(self.steps("middle"))
         backup = await self.backup(mode)
+        if doubted := sorted(self.unlogged & self.host.unproven):
+            backup = await self.backup(mode, given_up=doubted)
         if self._round > 1:
             await self._prune(backup)
         self.host.source = self.host.repository
@@ -208,6 +212,11 @@ async def recreation(twins, backup):
         declared = {"streams": [{"name": name, "deny_purge": False} for name in names], "purge_unset": False}
         options = {"declared": declared, "recreate": "backup", "backup_path": twins.safety}
         await twins.change("jetstream_account_apply", options, backup, ORDINARY_RESTORE, names)
+        twins.unlogged |= {name for name in names if _turns_over(backup.pictures[name])}
+
+
+def _turns_over(picture):
+    return bool(picture.messages) and (picture.queue or picture.config["max_msgs_per_subject"] > 0)
 
 
 @verb(2, VERBS, **_CHOICES, busy=(False, True), noticed_late=(False, True), in_parts=(False, True, True))

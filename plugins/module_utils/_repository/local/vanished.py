@@ -63,12 +63,12 @@ def vanished_streams(
         verdict = verdicts.get((name, previous.name))
         if name in kept and (_is_lost(verdict) if verdict else not exists):
             if gone is None or gone.given_up or all(kept[name] != _digest(there.get(one), name) for one in gone.sets):
-                gone = _with_set(gone, previous.name, _cause_of(verdict), at)
+                gone = with_set(gone, previous.name, cause_of(verdict), at)
         elif exists and name in accepted and (gone is None or gone.given_up):
             gone = _accepted_purge(sets, previous, verdict, at, is_named=name in given_up) or gone
         for one in returned.get(name, ()):
             if (own := verdicts.get((name, one))) and _is_lost(own):
-                gone = _with_set(gone, one, _cause_of(own), at)
+                gone = with_set(gone, one, cause_of(own), at)
         if sets_lost := [one for one in intact.get(name, ()) if (own := verdicts.get((name, one))) and own.is_loss]:
             gone = _with_unreadable(gone, sets_lost, at)
         if gone:
@@ -86,7 +86,7 @@ def _still_open(
     ended = [one for one in gone.sets if _ends(gone, verdicts[one], at)]
     left = gone.without([*ended, *pruned])
     # An entry has the cause of its most serious loss, which can be the one that has ended.
-    is_unknown = left and ended and all(_cause_of(verdicts[one]) == UNKNOWN for one in left.sets)
+    is_unknown = left and ended and all(cause_of(verdicts[one]) == UNKNOWN for one in left.sets)
     return dataclasses.replace(left, cause=UNKNOWN) if left and is_unknown else left
 
 
@@ -94,11 +94,12 @@ def _is_lost(verdict: Verdict) -> bool:
     return verdict.protects or verdict.may_mask_loss
 
 
-def _cause_of(verdict: Verdict | None) -> str:
+def cause_of(verdict: Verdict | None) -> str:
+    """The `cause` of an entry for this loss."""
     return next((word for word, kind in _KINDS.items() if verdict and verdict.kind is kind), "")
 
 
-def _with_set(gone: Vanished | None, name: str, cause: str, at: str) -> Vanished:
+def with_set(gone: Vanished | None, name: str, cause: str, at: str) -> Vanished:
     """The entry with the set of a further loss. The more serious cause counts."""
     if gone is None or gone.given_up:
         return Vanished(name, at, cause=cause)

@@ -18,7 +18,7 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.times import now
 from ..._snapshot.states import State, time_ns
-from ..._snapshot.verdict import Evidence, Kind, Overlap, Question, judge
+from ..._snapshot.verdict import Evidence, Kind, Overlap, Question, Verdict, judge
 from ..._store.place import StoreError, ignoring
 from ..._store.store import Store
 from ..checks.compare import advised, state_of
@@ -29,7 +29,7 @@ from ..local import merge_log
 from ..local.set_file import Vanished
 from ..local.sets import BackupSet
 from ..local.stream_directory import directory_of
-from ..local.vanished import unconfirmed
+from ..local.vanished import cause_of, unconfirmed, with_set
 from ..manifest import Manifest, load_manifest
 from ..selection import Shard, selected
 from . import layout
@@ -60,6 +60,7 @@ class Heir:
     #: For those of them that exist: the value of on_conflict that brings their messages back.
     advice: dict[str, str] = dataclasses.field(default_factory=dict)
     notes: list[Note] = dataclasses.field(default_factory=list)
+    _causes: dict[tuple[str, str], str] = dataclasses.field(default_factory=dict, init=False)
 
     @functools.cached_property
     def _identities(self) -> list[t.Any]:
@@ -136,10 +137,10 @@ class Heir:
         # A suspect backup has a warning of its own.
         for stream in (one for one in lost if not (one in newest and newest[one].suspect)):
             was = self.vanished.get(stream)
-            gone = Vanished(name, now(), exists=stream in newest)
+            gone = with_set(was, name, self._causes.get((stream, name), ""), now())
             if stream in newest:
                 self.advice[stream] = advised(newest[stream].state, newest[stream].config, several=bool(was))
-            self.vanished[stream] = dataclasses.replace(was, others=(*was.others, name)) if was else gone
+            self.vanished[stream] = dataclasses.replace(gone, exists=stream in newest)
         return lost
 
     def _compare(
@@ -163,7 +164,8 @@ class Heir:
                 known = Kind.RECREATED if stream in recorded or label in labels else None
                 # The label outlasts the suspicion, which ends when the server stops counting its corrupt messages.
                 is_corrupt = corruption(new.suspect) not in (None, corruption(old.suspect))
-                lacks = is_corrupt or _lacks(old, new, logs.merges(stream), known, find_overlap)
+                verdict = None if is_corrupt else _judge(old, new, logs.merges(stream), known, find_overlap)
+                lacks, self._causes[stream, name] = verdict is None or verdict.protects, cause_of(verdict)
             elif lacks:
                 at = max((time_ns(one.finished_at) for one in newest.values()), default=0)
                 lacks = judge(state_of(old), None, Evidence(at)).protects
@@ -204,14 +206,14 @@ class Heir:
         return free
 
 
-def _lacks(old: Manifest, new: Manifest, log: merge_log.Merges, known: Kind | None, find: FindOverlap) -> bool:
-    """Whether the stream of the backup `new` lacks messages of the inherited backup `old`."""
+def _judge(old: Manifest, new: Manifest, log: merge_log.Merges, known: Kind | None, find: FindOverlap) -> Verdict:
+    """What the stream of the backup `new` lacks of the inherited backup `old`."""
     before, after = state_of(old), state_of(new)
     merges = merge_log.without_login(log, merge_log.place_in(new), new.account, after)
     evidence = Evidence(after.read_ns, restores_since(before, merge_log.backup_id(old), merges), known)
     if judge(before, after, evidence).wants & {Question.END, Question.COUNT}:
         evidence = evidence._replace(overlap=find(before))
-    return judge(before, after, evidence).protects
+    return judge(before, after, evidence)
 
 
 def _overlap(own: BackupSet, newest: t.Mapping[str, Manifest], before: State) -> Overlap | None:

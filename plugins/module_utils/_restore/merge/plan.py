@@ -109,12 +109,6 @@ class MergePlan:
         return not verdict_on(self.question.stored, self.question.info).retained
 
     @property
-    def leaves_out(self) -> bool:
-        """Whether a limit keeps out messages that later ones on their subjects have not superseded."""
-        supersedes = not self.config.get("discard_new_per_subject")
-        return any(limit != "max_msgs_per_subject" or not supersedes for limit in self.choice.removed)
-
-    @property
     def _would_still_look_lost(self) -> bool:
         """Reused sequences look like a loss, even if all keys were overwritten or the user accepts a lower limit."""
         return (

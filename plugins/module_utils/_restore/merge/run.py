@@ -71,7 +71,7 @@ async def plan_as_merge(
     if not plan.sends:
         guards.require_consent(merge, job)
         plan = plan.with_result(*await guards.notes_on_stranded(js, job, merge))
-        is_noted = not merge.leaves_out and await note_empty_merge(job, info, merge.choice.obsolete)
+        is_noted = not merge.choice.removed and await note_empty_merge(job, info, merge.choice.obsolete)
         if is_noted and not merge.lost:
             plan = plan.with_result(reason="no message has to return; recording that closes the reported loss")
         if merge.lost or is_noted:

@@ -12,6 +12,7 @@ So without the system account, the restore first creates the stream, and looks w
 from __future__ import annotations
 
 import contextlib
+import typing as t
 
 from ..._backup.continuity import served_backup
 from ..._base.changes import tracker
@@ -24,6 +25,7 @@ from ..._repository.checks.compare import MARKER
 from ..._repository.errors import RestoreError
 from ..job import RestoreJob
 from ..live.delete import delete_leftover
+from ..live.reservation import DISPOSABLE, Reservation
 from ..verify.restored import published_since
 from .relax import may_create, probe_name
 
@@ -75,12 +77,13 @@ async def probe_for_files(js: JetStream, job: RestoreJob, wanted: Json, marker: 
     config = {key: wanted[key] for key in _FIXED if key in wanted}
     config.update(name=name, storage="file", subjects=[probe_name(name)], metadata={MARKER: marker})
     config.update({"retention": "workqueue"} if wanted.get("retention") == "workqueue" else {})
-    info = await _create(js, config, wanted)
-    if info is None:
-        return
-    if not published_since(job.backup, info):
-        await delete_leftover(js, info, is_change=bool(info.last_seq))
-        return
+    async with _reserved(js, job, wanted):
+        info = await _create(js, config, wanted)
+        if info is None:
+            return
+        if not published_since(job.backup, info):
+            await delete_leftover(js, info, is_change=bool(info.last_seq))
+            return
     tracker.record()
     edit = configure("nats stream edit", name, job.backup.address)
     raise RestoreError(
@@ -91,6 +94,19 @@ async def probe_for_files(js: JetStream, job: RestoreJob, wanted: Json, marker: 
         error="stream_unloadable",
         changed=True,
     )
+
+
+@contextlib.asynccontextmanager
+async def _reserved(js: JetStream, job: RestoreJob, wanted: Json) -> t.AsyncIterator[None]:
+    """Otherwise an application that updates its stream would take the probe for it, and publish there."""
+    reservation = Reservation(job.name)
+    reservation.notes = {DISPOSABLE: "yes"}
+    try:
+        if job.target.may_reserve and not job.replaced.reservation.made:
+            await reservation.make(js, wanted, wanted, needs_leader=False)
+        yield
+    finally:
+        await reservation.end(js)
 
 
 async def _create(js: JetStream, config: Json, wanted: Json) -> StreamInfo | None:
