@@ -524,8 +524,10 @@ class _Case:
             return None if is_doubtful else end.next_seq > before.last_seq
         # The stream can have removed restored messages by itself. But each of them needs a reason.
         if self._is_bucket:
-            keys = self._keys()
-            return False if keys and keys.vanished else (keys and end.last_ns == before.last_ts) or None
+            keys, rules = self._keys(), t.cast("Rules", now.traits.rules)
+            # Without a history, a key that has neither vanished nor reverted has its value or a later one.
+            has_all = end.last_ns == before.last_ts or (rules.max_msgs_per_subject == 1 and self._evidence.absent)
+            return False if keys and keys.vanished else bool(keys and has_all) or None
         if end.last_ns != before.last_ts:
             return None if went.cause else False
         if now.traits.queue:

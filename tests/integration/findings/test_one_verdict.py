@@ -402,6 +402,17 @@ def test_messages_that_a_merge_inserts_make_up_for_no_later_purge(make_server, t
     assert scene.doubts() == [("S", "merge")]
 
 
+@pytest.mark.parametrize(("name", "causes"), [("KV_b", []), ("KV_h", ["unknown"])])
+def test_a_bucket_is_back_from_its_files_with_its_last_key_overwritten(make_server, tmp_path, name, causes):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name)
+    scene.write([19] * 5)
+    scene.server.stop()
+    shutil.copytree(scene.server.store, tmp_path / "old disk", dirs_exist_ok=True)
+    scene.server.start()
+    scene.play("delete night old_disk")
+    assert [one.get("cause") for one in scene.night()["vanished"]] == causes
+
+
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
     scene.write([3])

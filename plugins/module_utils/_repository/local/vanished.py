@@ -85,8 +85,8 @@ def _still_open(
     """The entry without the sets that need no protection any more."""
     ended = [one for one in gone.sets if _ends(gone, verdicts[one], at)]
     left = gone.without([*ended, *pruned])
-    # An entry has the cause of its most serious loss, which can be the one that has ended.
-    is_unknown = left and ended and all(cause_of(verdicts[one]) == UNKNOWN for one in left.sets)
+    # An entry has the cause of its most serious loss, which can have ended. So can the absence of the stream.
+    is_unknown = left and (ended or not gone.exists) and all(cause_of(verdicts[one]) == UNKNOWN for one in left.sets)
     return dataclasses.replace(left, cause=UNKNOWN) if left and is_unknown else left
 
 
