@@ -67,7 +67,9 @@ class Play:
             chosen = self._rng.choice(list(self._truth.sets))
             self.host.restore({**self._selection(), "restore_set": chosen, "restore_on_conflict": "replace"})
         seen = self.world.read()
-        self._truth.incident(name, seen, always=name in RESETS or seen.exists != existed)
+        # A corrupt record stays on the disk, also if its message expires at once.
+        is_corrupt = name == "flip_bit" and self.world.damaged
+        self._truth.incident(name, seen, always=name in RESETS or is_corrupt or seen.exists != existed)
         if writes:
             self._traffic("write", count=writes, hot=hot)
 

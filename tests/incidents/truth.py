@@ -24,8 +24,8 @@ class Message(NamedTuple):
 
 
 Messages = frozenset[Message]
-# Seconds. A server expires messages by a timer, and the reports allow the clocks of servers to differ by this much.
-_EXPIRY_MARGIN = 2.0
+# A server expires messages by a timer, and a report takes its time.
+_EXPIRY_MARGIN = 1.5
 
 
 @dataclasses.dataclass(frozen=True)

@@ -175,5 +175,7 @@ class _Interval:
             # A mirror keeps the times of its origin.
             young += [state.last_seq + 1] if state.seen_ns > cutoff and not self._is_mirror else []
         only_earlier = self._first + self._front <= before.last_seq + 1
-        newest = min(now.first_ts if now.messages else now.last_ts, before.last_ts if only_earlier else cutoff + 1)
-        return max(0, min(young) - self._first), newest <= cutoff
+        # Only a message that is still there needs the tolerance: it is younger than the removed ones.
+        is_certain = now.first_ts <= cutoff if now.messages else now.last_ts <= cutoff - CLOCKS_NS
+        is_certain = is_certain or (only_earlier and before.last_ts <= cutoff - CLOCKS_NS)
+        return max(0, min(young) - self._first), is_certain

@@ -17,6 +17,7 @@ from servers import oracle
 
 BUCKET = {"max_msgs_per_subject": 1, "allow_rollup_hdrs": True, "deny_delete": True, "discard": "new"}
 CONFIGS = {"S": {}, "KV_b": BUCKET, "KV_h": {**BUCKET, "max_msgs_per_subject": 5}, "JOBS": {"retention": "workqueue"}}
+CONFIGS["OBJ_o"] = {"allow_rollup_hdrs": True}
 LOSSES = ("stream_lost", "stream_recreated", "stream_behind", "stream_purged", "stream_incomplete", "loss_unproven")
 
 
@@ -411,6 +412,18 @@ def test_a_bucket_is_back_from_its_files_with_its_last_key_overwritten(make_serv
     scene.server.start()
     scene.play("delete night old_disk")
     assert [one.get("cause") for one in scene.night()["vanished"]] == causes
+
+
+def test_a_merge_of_an_earlier_recovery_point_is_complete_for_that_point(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("OBJ_o", "incremental")
+    scene.write(range(20, 300))
+    shutil.rmtree(tmp_path / "repository")  # after an earlier set, the restore would not read the later chain
+    scene.first = scene.night()["set"]
+    scene.purge()
+    scene.write([299], headers={"Nats-Rollup": "sub"})
+    assert "new_messages" in rounds.of(scene.night(), "OBJ_o")
+    scene.rewind()
+    assert (len(scene.contents()), scene.findings()) == (300, [])
 
 
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):

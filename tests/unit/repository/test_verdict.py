@@ -35,6 +35,13 @@ def later(before, **changes):
     return dataclasses.replace(before, **{"seen_ns": 2000 * S, "read_ns": 2000 * S, "last_ts": 1000 * S, **changes})
 
 
+@pytest.mark.parametrize(("read", "hidden_by"), [(1199, "max_age"), (1200, "")])
+def test_messages_that_are_about_to_expire_can_have_been_purged(read, hidden_by):
+    before = backup(max_age=1000 * S)
+    now = later(before, messages=5, first_seq=101, last_seq=105, first_ts=900 * S, read_ns=read * S)
+    assert judge(before, now).hidden_by == hidden_by
+
+
 def test_equal_counts_leave_a_question():
     before = backup()
     now = later(before, messages=120, last_seq=120)

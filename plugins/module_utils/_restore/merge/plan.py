@@ -140,10 +140,18 @@ class MergePlan:
             routine=not self.returning and (same or self.choice.expired < self.choice.selected),
         )
 
+    def _complete_until(self) -> int:
+        """As in `MergeRecord`. In a recreated stream, a merge up to a time is a part that the next one continues."""
+        stored, choice = self.question.stored, self.choice
+        if choice.removed:
+            return 0
+        if choice.selected == choice.held.count:
+            return time_ns(stored.snapshot.state.last_ts) or stored.backup.newest
+        return 0 if self.consumers.recreated else stored.only_until_ns
+
     def record(self, target: str) -> MergeRecord:
         """For the merge log. It has no time yet."""
         stored = self.question.stored
-        complete = self.choice.selected == self.choice.held.count and not self.choice.removed
         redelivered = self.returning.joined(self.redelivered) if self.consumers.redeliver else Ranges()
         return MergeRecord(
             target,
@@ -154,7 +162,7 @@ class MergePlan:
             recreated=self.consumers.recreated,
             returned=stored.shifts.originals(self.returning),
             redelivered=stored.shifts.originals(redelivered),
-            complete_until=(time_ns(stored.snapshot.state.last_ts) or stored.backup.newest) if complete else 0,
+            complete_until=self._complete_until(),
             obsolete=self.choice.obsolete,
         )
 

@@ -79,6 +79,11 @@ class Stored:
             self.snapshot, self.selection = renaming.snapshot(self.snapshot), renaming.selection(self.selection)
             self.consumers = renaming.consumers(self.consumers)
 
+    @property
+    def only_until_ns(self) -> int:
+        """The time up to which the options select all messages, if that is all that they say; otherwise 0."""
+        return (self._given.until_ns or 0) if dataclasses.replace(self._given, until_ns=None).everything else 0
+
     def shifted(self, shifts: Shifts) -> Stored:
         """The backup with higher sequences, because older messages from another backup have taken its own."""
         made, inner, backup = copy.copy(self), self.snapshot.edit, self.backup
