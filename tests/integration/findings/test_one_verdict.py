@@ -417,12 +417,12 @@ def test_a_bucket_is_back_from_its_files_with_its_last_key_overwritten(make_serv
 def test_a_merge_of_an_earlier_recovery_point_is_complete_for_that_point(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("OBJ_o", "incremental")
     scene.write(range(20, 300))
-    shutil.rmtree(tmp_path / "repository")  # after an earlier set, the restore would not read the later chain
-    scene.first = scene.night()["set"]
+    scene.backup("full")
     scene.purge()
     scene.write([299], headers={"Nats-Rollup": "sub"})
-    assert "new_messages" in rounds.of(scene.night(), "OBJ_o")
-    scene.rewind()
+    assert "new_messages" in rounds.of(night := scene.night(), "OBJ_o")
+    (event,) = scene.open_losses()
+    scene.restore(set=night["set"], streams=["OBJ_o"], until=event["recovery_point"], on_conflict="merge")
     assert (len(scene.contents()), scene.findings()) == (300, [])
 
 
