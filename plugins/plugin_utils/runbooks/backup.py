@@ -565,9 +565,10 @@ def _draft(facts: Facts) -> Draft:
 
 
 def _with_purges(report: Draft, warnings: Warnings, protected: t.Container[str]) -> Draft:
-    """Name the streams that were purged since their previous backup."""
-    purged = (f"{one['account']} > {one['stream']}" for one in details(warnings) if one["code"] == "stream_purged")
-    if labels := sorted({one for one in purged if one not in protected}):
+    """Name the streams that were purged since their previous backup, unless that purge has protected a set."""
+    purges = (one for one in details(warnings) if one["code"] == "stream_purged")
+    causes = ((f"{one['account']} > {one['stream']}", one["cause"]) for one in purges)
+    if labels := sorted({label for label, cause in causes if cause == "purged" or label not in protected}):
         # That can be routine, so it is no step under next.
         report["sentence"] += f" Messages were purged from {listing(labels, 4)}. If that was a mistake, run history."
     return report

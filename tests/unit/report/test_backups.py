@@ -276,6 +276,15 @@ def assessed(found: list[dict[str, Any]], **more: Any) -> dict[str, Any]:
 LIVE = {"account": "APP", "stream": "ORDERS", "messages": 50, "last_seq": 50, "num_replicas": 3, "whole": True}
 
 
+@pytest.mark.parametrize(("cause", "is_named"), [("purged", True), ("set_kept", False)])
+def test_a_backup_leads_to_history_after_a_further_purge_of_a_protected_stream(cause: str, is_named: bool) -> None:
+    gone = {"stream": "ORDERS", "set": "20261121T020000Z", "exists": True, "on_conflict": "merge"}
+    warning = {"code": "stream_purged", "cause": cause, "stream": "ORDERS", "msg": "purged"}
+    done = {"changed": True, "path": "/r/APP", "set": SET, "vanished": [gone], "warning_details": [warning]}
+    report = backup.conclude({"runs": [{"account": "APP", "backup": {**done, "summary": {"transferred": 1}}}]})
+    assert ("run history" in report["sentence"]) == is_named
+
+
 def test_a_backup_names_a_stream_that_vanished() -> None:
     done = {
         "changed": True,
