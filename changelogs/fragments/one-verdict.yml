@@ -18,6 +18,7 @@ bugfixes:
     restore - after several rollbacks, the backups merge in any order. The merge of an older one no longer hides the loss
     of a newer one's messages from retention.
   - restore - a stream without replicas can be merged although one of its messages is corrupt on the server.
+  - restore - the merge of a backup from before another merge could duplicate the messages that had been renumbered.
   - history - a partial restore of a queue no longer counts as undoing its loss, and compacting a bucket is no purge.
   - >-
     history - with many streams, the recovery point of a loss could be too early, so that the printed command restored

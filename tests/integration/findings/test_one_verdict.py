@@ -4,6 +4,7 @@
 
 """One table of incidents, which a backup, a prune, the timeline and the cluster check must all judge alike."""
 
+import json
 import shutil
 
 import pytest
@@ -425,6 +426,27 @@ def test_a_merge_of_an_earlier_recovery_point_is_complete_for_that_point(make_se
     (event,) = scene.open_losses()
     scene.restore(set=night["set"], streams=["OBJ_o"], until=event["recovery_point"], on_conflict="merge")
     assert (len(scene.contents()), scene.findings()) == (300, [])
+
+
+def test_a_saved_state_hides_no_purge_of_merged_messages(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.play("lose_store hot_key night merge")
+    (picture := tmp_path / "picture.json").write_text(json.dumps(scene.check()))
+    scene.play("purge_one_key night")
+    assert scene.doubts(last_picture=str(picture)) == [("S", "merge")]
+
+
+def test_a_backup_from_before_a_renumbering_merge_returns_no_duplicates(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.compact(range(10, 15))
+    scene.first = scene.night()["set"]
+    scene.old_disk()
+    scene.hot_key(3)
+    later = scene.night()["set"]
+    scene.merge()
+    merged = oracle.dump(scene.server, "S")
+    scene.restore(set=later, streams=["S"], on_conflict="merge")
+    assert oracle.compare(merged, oracle.dump(scene.server, "S")) == []
 
 
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):

@@ -233,10 +233,12 @@ class Comparison:
                 continue
             # Before 1.4.0, a saved cluster state proved that much, and said nothing about purges.
             is_cleared = not since and event.kind != "purged" and event.later.first_ns < self._proven * 1e9
-            if is_cleared or ((account, stream), _content(point.state)) in noted:
+            if is_cleared:
                 continue
             # Also if the live stream has the messages again. It can lose them before they are backed up.
             self._unsettled.append(point.recovery_ns)
+            if ((account, stream), _content(point.state)) in noted:
+                continue
             path, state = f"{address}/{point.set_names[0]}/{stream}", point.state
             backup = KnownBackup(
                 account, stream, path, point.first_ns / 1e9, state=state, id=point.chain, place=point.place

@@ -101,9 +101,8 @@ async def _after_other_merge(
     await found.run(stored, last.sequence)
     # A namesake elsewhere has older messages too. But this stream was restored after the backup was taken.
     is_merged = any(one.at > newest for one in merges)
-    restored = is_merged or max(time_ns(info.created), merged_at(info.config)) > newest
     follows = parse_ns(last.time) < time_ns(backup.state.first_ts)
-    if not (found.twin or is_merged or (follows and (restored or await is_protected(job)))):
+    if not (found.twin or is_merged or (follows and (_was_restored(info, merges, newest) or await is_protected(job)))):
         return None
     if not found.fits and found.twin:
         raise RestoreError(
@@ -120,6 +119,10 @@ async def _after_other_merge(
     if kind is not Kind.SAME and found.twin and found.shifts.sequence(1) == 1:
         kind = Kind.SET_BACK
     return shifted, History(kind, end) if has_room else History(kind, last.sequence, end - last.sequence)
+
+
+def _was_restored(info: StreamInfo, merges: Merges, since_ns: int) -> bool:
+    return max(time_ns(info.created), merged_at(info.config), *(one.at for one in merges)) > since_ns
 
 
 async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges, merges: Merges) -> History:
@@ -145,6 +148,9 @@ async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges
     born = backup.manifest is not None and 0 < time_ns(backup.manifest.created) == time_ns(info.created)
     if not proven and (forked or not born):
         await _require_successor(js, backup, info, held.after(last))
+    elif _was_restored(info, merges, newest):
+        # A merge can have moved the backup's last messages up, and left their sequences empty.
+        await _require_newer(js, backup, info, held.after(last))
     if forked:
         return History(Kind.SET_BACK if fork else Kind.CREATED_AGAIN, fork, last - fork)
     return History(Kind.SAME if verdict_on(stored, info, merges).descends else Kind.UNKNOWN, last)
@@ -192,6 +198,11 @@ async def _require_successor(js: JetStream, backup: Backup, info: StreamInfo, la
         raise _other_stream(backup, info, "The two streams have no messages in common")
     if ours and theirs and not any(overlaps(one, other) for one in ours for other in theirs):
         raise _other_stream(backup, info, "The two streams have no subjects or messages in common")
+    await _require_newer(js, backup, info, later)
+
+
+async def _require_newer(js: JetStream, backup: Backup, info: StreamInfo, later: Ranges) -> None:
+    """`later`: the live sequences after those of the backup."""
     first = await _time_of(js, info, later.first) if later else 0
     if 0 < first <= backup.newest:
         why = f"Live message {later.first} ({format_ns(first)}) is not newer than the last message in the backup"
