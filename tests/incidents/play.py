@@ -18,7 +18,7 @@ from .draws import Case, Step
 from .host import ACCOUNT, Host
 from .judge import Judge
 from .reports import LOSS, Report
-from .truth import Messages, Truth
+from .truth import Messages, Seen, Truth
 from .world import RESETS, World
 
 _MERGE = {"restore_on_conflict": "merge"}
@@ -201,6 +201,8 @@ class Play:
             truth.undone()
         else:
             truth.incidents.append("restore")
+        if undone and not part:
+            truth.saved = Seen()  # as in `undone`, also if it has read a copy
 
     def _mend_meta_file(self) -> None:
         """The operator first tries the restores, which must not cost a message that is still on the disk."""

@@ -15,6 +15,7 @@ from integration.cluster import kit
 from integration.expect import fails, works
 from integration.reading.kit import Repository
 from servers import oracle
+from servers.ansible import run_module
 
 BUCKET = {"max_msgs_per_subject": 1, "allow_rollup_hdrs": True, "deny_delete": True, "discard": "new"}
 CONFIGS = {"S": {}, "KV_b": BUCKET, "KV_h": {**BUCKET, "max_msgs_per_subject": 5}, "JOBS": {"retention": "workqueue"}}
@@ -447,6 +448,21 @@ def test_a_backup_from_before_a_renumbering_merge_returns_no_duplicates(make_ser
     merged = oracle.dump(scene.server, "S")
     scene.restore(set=later, streams=["S"], on_conflict="merge")
     assert oracle.compare(merged, oracle.dump(scene.server, "S")) == []
+
+
+def test_a_backup_that_has_live_messages_at_later_sequences_duplicates_none(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.play("lose_store new_key")
+    small = scene.night()["set"]
+    scene.merge(since="15")
+    mixed = scene.night()["set"]
+    scene.restore(set=small, streams=["S"], on_conflict="replace")
+    scene.hot_key()
+    before = oracle.dump(scene.server, "S")
+    options = {**scene.server.connection(), "path": f"{scene.where['path']}/{mixed}/S", "on_conflict": "merge"}
+    run_module("jetstream_stream_restore", {**options, "safety_path": str(tmp_path / "safety")})
+    times = [one.time_ns for one in oracle.dump(scene.server, "S")]
+    assert (times, {one.time_ns for one in before} - set(times)) == (sorted(set(times)), set())
 
 
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):

@@ -141,8 +141,9 @@ async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges
         fork, younger = older.sequence if older else 0, later is not None
     proven = await _ends_alike(js, stored, info, low.between(1, fork)) if fork else None
     # Streams with gaps need not have a sequence in common. Then the order of the times decides.
-    overlap = proven is None and fork >= backup.state.first_seq and backup.state.messages
-    if proven is False or (overlap and 0 < await _time_of(js, info, fork) < time_ns(backup.state.first_ts)):
+    fork_ns = await _time_of(js, info, fork) if proven is None and fork and backup.state.messages else 0
+    first_ns = time_ns(backup.state.first_ts)
+    if proven is False or (fork_ns and first_ns and (fork < backup.state.first_seq) != (fork_ns < first_ns)):
         raise _other_stream(backup, info, "The two streams have different messages at the same sequences")
     forked = younger or info.last_seq < last
     born = backup.manifest is not None and 0 < time_ns(backup.manifest.created) == time_ns(info.created)
