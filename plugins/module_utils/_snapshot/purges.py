@@ -178,4 +178,5 @@ class _Interval:
         # Only a message that is still there needs the tolerance: it is younger than the removed ones.
         is_certain = now.first_ts <= cutoff if now.messages else now.last_ts <= cutoff - CLOCKS_NS
         is_certain = is_certain or (only_earlier and before.last_ts <= cutoff - CLOCKS_NS)
-        return max(0, min(young) - self._first), is_certain
+        is_early = bool(before.messages) and before.first_ts > cutoff - CLOCKS_NS
+        return max(0, min(young) - self._first), is_certain and not is_early

@@ -96,7 +96,7 @@ class Absent(t.NamedTuple):
 class Keys(t.NamedTuple):
     """Keys of a bucket's backup that have no revision any more, not even a delete marker.
 
-    `vanished` had a value that has not expired. `obsolete` are the others.
+    `vanished` had a value that has not expired. `obsolete` are the others, such as the chunks of objects.
     """
 
     vanished: int
@@ -405,11 +405,11 @@ class _Case:
     def _hides_rollback(self) -> bool | None:
         """For a stream that has gained old messages. A rollback leaves no sequences for those of the earlier state."""
         before, now, end = self._before, self._now, self._evidence.overlap
-        if self._same_end and now.created:
+        if self._is_logged or (self._same_end and now.created):
             return False  # a merge, or a more complete replica has taken over
         if (counts := self._counts()) and end:
             return end.next_seq <= before.last_seq or end.next_seq - counts.start <= before.last_seq - before.first_seq
-        if self._is_logged or (self._known in (None, Kind.PURGED) and self._has_logged_merge):
+        if self._known in (None, Kind.PURGED) and self._has_logged_merge:
             return False
         # A replicated stream gets a new creation time from a merge. With the same one, an outdated replica leads.
         outdated = not now.traits.single and now.created == before.created
@@ -558,7 +558,7 @@ class _Case:
             hidden_by = went.cause or ("merge" if merged and self._may_count_others() else "")
         else:
             lost, hidden_by = 0, went.cause
-        lost = lost or self._never_restored()
+        lost = lost or self._never_restored() or self._vanished_objects()
         if not (lost or (went.purged and not (self._replaced or self._is_bucket))):
             return Verdict(Kind.CONTINUED, removal=went, hidden_by=hidden_by)
         # A stream that came back empty keeps its creation time, and overwrites can hide its new first messages.
@@ -566,6 +566,12 @@ class _Case:
         emptied = overwritten and went.cause in ("overwrites", "ttl") and not self._evidence.kept_running
         may_mask = lost and (emptied or self._is_unlogged) and not (self._is_logged or self._evidence.known)
         return Verdict(Kind.PURGED, lost=lost, may_mask_loss=bool(may_mask), removal=went, hidden_by=hidden_by)
+
+    def _vanished_objects(self) -> int:
+        """For an object store without any earlier message. A deleted or replaced object keeps its metadata subject."""
+        rules = self._now.traits.rules
+        keys = self._keys() if rules and rules.objects and not (self._survives or self._evidence.kept_running) else None
+        return keys.vanished if keys else 0
 
     def _never_restored(self) -> int:
         """How many messages are absent because the restored backup lacks them. No ordinary removal explains those."""

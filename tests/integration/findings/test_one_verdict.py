@@ -465,6 +465,30 @@ def test_a_backup_that_has_live_messages_at_later_sequences_duplicates_none(make
     assert (times, {one.time_ns for one in before} - set(times)) == (sorted(set(times)), set())
 
 
+def test_an_object_store_that_came_back_empty_keeps_the_set_of_its_other_objects(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("OBJ_o")
+    scene.ask("STREAM.UPDATE.OBJ_o", {"name": "OBJ_o", "subjects": ["OBJ_o.>", "$O.o.>"], **CONFIGS["OBJ_o"]})
+    rounds.publish(scene.server, "$O.o.M.bG9zdA==", b"{}")
+    scene.first = scene.night()["set"]
+    scene.empty_disk()
+    for _round in range(3):
+        scene.write(range(20), headers={"Nats-Rollup": "sub"})
+    assert [one["id"] for one in scene.findings()] == ["stream_purged"]
+    scene.night()
+    assert scene.keeps_first()
+
+
+def test_a_merge_can_fill_the_empty_end_of_a_restored_backup(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.purge()
+    scene.merge(until="15")
+    part = scene.night()["set"]
+    scene.play("delete night")
+    scene.restore(set=part, streams=["S"])
+    scene.merge()
+    assert [one["id"] for one in scene.findings()] == []
+
+
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
     scene.write([3])

@@ -42,6 +42,12 @@ def test_messages_that_are_about_to_expire_can_have_been_purged(read, hidden_by)
     assert judge(before, now).hidden_by == hidden_by
 
 
+def test_a_partial_purge_right_before_the_first_message_expires_leaves_doubt():
+    before = backup(max_age=1000 * S)
+    now = later(before, messages=99, first_seq=2, first_ts=102 * S, last_ts=200 * S, read_ns=1100 * S)
+    assert judge(before, now).hidden_by == "max_age"
+
+
 def test_equal_counts_leave_a_question():
     before = backup()
     now = later(before, messages=120, last_seq=120)

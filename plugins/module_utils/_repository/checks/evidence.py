@@ -136,7 +136,8 @@ class Stored(t.NamedTuple):
                 absent = batch.where(hash(one) not in subjects for one in batch.subjects)
                 for subject, one in zip(absent.subjects, absent.messages(payloads=False)):
                     is_gone = is_marker(one.header) or any(each.expired(one, at_ns) for each in rules)
-                    has_value[hash(subject)] = not is_gone
+                    is_chunk = any(each.objects for each in rules) and subject.split(b".")[2:3] != [b"M"]
+                    has_value[hash(subject)] = not (is_gone or is_chunk)
             return Keys(vanished := sum(has_value.values()), len(has_value) - vanished)
         return None
 
