@@ -32,13 +32,14 @@ from .._repository.local.directory import BACKUP_JSON, DATA_V2, MANIFEST
 from .._repository.local.merge import merge_in_place
 from .._repository.local.previous import DIRECTORIES
 from .._repository.manifest import MOST_DELETED, ConsumerRecord, FileDigest, Manifest, digest_of, readable, tails_of
-from .._repository.results import NO_CACHE, StreamResult
+from .._repository.results import StreamResult
 from .._repository.writer import ChainEnd, Increment, PreviousBackups
 from .._snapshot.errors import FormatError
 from .._snapshot.increments.reader import MOST_GONE, Moment
 from .._snapshot.increments.writer import TailWriter
 from .._snapshot.ranges import Ranges
 from .._snapshot.reader import open_snapshot
+from .._snapshot.states import NO_CACHE
 from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
 from .deletions import FEW_RANGES, last_deletions

@@ -16,9 +16,6 @@ from .._base.times import with_both_names
 from .._nats.model import Json, StreamState
 from .manifest import Manifest
 
-#: An incremental backup did not know the earlier deletions, so it may lack a message that has returned.
-NO_CACHE = "no_cache"
-
 
 @dataclasses.dataclass(frozen=True)
 class StreamResult:
@@ -29,7 +26,7 @@ class StreamResult:
     `full_reason`: why an earlier backup got no increment, although the mode allows one.
     `torn`: why a snapshot with held positions could not be brought to one moment; empty if it was, or need not be.
     `listed`: the increment ends where the list of streams showed the stream, and not later.
-    `unproven`: the ordinary removal that can hide a purge since the previous backup, or NO_CACHE.
+    `unproven`: the ordinary removal that can hide a purge since the previous backup, or `no_cache`.
     """
 
     stream: str

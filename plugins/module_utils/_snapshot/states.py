@@ -17,6 +17,8 @@ from .removal import Rules
 
 #: Clocks of servers that led a stream one after the other may differ by this much.
 CLOCKS_NS = 2_000_000_000
+#: An incremental backup did not know the earlier deletions, so it may lack a message that has returned.
+NO_CACHE = "no_cache"
 #: A message that nobody is interested in gets its time from a coarse clock, which is at most so far behind.
 COARSE_NS = 1_000_000_000
 Key = tuple[str, str]

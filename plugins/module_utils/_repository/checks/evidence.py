@@ -10,7 +10,6 @@ import collections
 import contextlib
 import typing as t
 
-from ..._snapshot.batch import Batch, messages_of, sequences_of
 from ..._snapshot.errors import FormatError
 from ..._snapshot.removal import is_marker
 from ..._snapshot.states import State
@@ -22,6 +21,7 @@ from ..local.merge_log import Merges
 from .backup import inspect
 
 if t.TYPE_CHECKING:
+    from ..._snapshot.batch import Batch
     from ..._snapshot.ranges import Ranges
     from ..._snapshot.v2.reader import Message
 
@@ -156,6 +156,8 @@ class Stored(t.NamedTuple):
         return None
 
     def _lacks(self, earlier: Stored, at_ns: int) -> Absent | None:
+        from ..._snapshot.batch import messages_of, sequences_of  # noqa: PLC0415  few runs need it, and it loads slowly
+
         with contextlib.suppress(*_UNREADABLE):
             if gone := earlier.absent_from(sequences_of(self._batches()), at_ns):
                 times: dict[str, list[int]] = {}

@@ -138,7 +138,7 @@ def with_source(job: RestoreJob, record: MergeRecord) -> MergeRecord:
 def _of_restore(job: RestoreJob, info: StreamInfo) -> MergeRecord:
     js, last = job.replaced.session.js, min(job.backup.up_to, info.last_seq)
     record = MergeRecord(target(js, job), 0, time_ns(info.created), last, id_of(job.backup), plain=True)
-    return with_result(js, with_source(job, record), info, job.began)
+    return with_result(js, record, info, job.began)
 
 
 async def note_restore(job: RestoreJob, *, replaced: bool) -> None:
@@ -159,7 +159,7 @@ async def note_restore(job: RestoreJob, *, replaced: bool) -> None:
             return
         info = await job.replaced.session.js.stream_info(job.name)
         if is_needed or info.created == backup.manifest.created:
-            await _note_complete(job, info)
+            await _note_complete(job, info, replaced=replaced)
 
 
 async def note_empty_merge(job: RestoreJob, info: StreamInfo, obsolete: int) -> bool:
@@ -190,8 +190,10 @@ def _is_complete(job: RestoreJob) -> bool:
     return job.options.selection.everything and job.options.places_sources
 
 
-async def _note_complete(job: RestoreJob, info: StreamInfo, obsolete: int = 0) -> None:
+async def _note_complete(job: RestoreJob, info: StreamInfo, obsolete: int = 0, *, replaced: bool = False) -> None:
     record = _of_restore(job, info)
+    # A missing stream can be restored from one set after another, only to look at them.
+    record = with_source(job, record) if replaced else record
     await _add(job, [dataclasses.replace(record, complete_until=record.at, obsolete=obsolete)])
 
 

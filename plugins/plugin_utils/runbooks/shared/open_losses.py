@@ -14,8 +14,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
     POSSIBLE_LOSSES,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import NOT_COMPARED, PURGES
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import NO_CACHE
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import NO_CACHE
 
 from ..report import Json
 from . import comparison
