@@ -283,7 +283,6 @@ class SetBackup(AccountBackup):
         logs = merge_log.MergeLogs(self._repository.merge_logs.records)  # a restore can have ended during this run
         intact = self._before_corruption(results)
         slots, verdicts = asyncio.Semaphore(AT_ONCE), dict[tuple[str, str], Verdict]()
-        returned: dict[str, list[str]] = {}
 
         async def compare(name: str) -> None:
             result, gone = by_name.get(name), noted.get(name)
@@ -296,8 +295,7 @@ class SetBackup(AccountBackup):
             is_new = previous and name in kept and not (gone and previous.name in gone.sets)
             if previous and is_new and (gone or result is None or may_have_lost(result)):
                 sets[previous.name] = None
-                returned[name] = [one for one in await self._restored_from(name, now, logs) if one not in sets]
-                sets.update(dict.fromkeys(returned[name]))
+                sets.update({one: None for one in await self._restored_from(name, now, logs) if one not in sets})
             sets.update({one: Kind.PURGED for one in intact.get(name, ()) if one not in known})
             for one, kind in sets.items():
                 async with slots:
@@ -310,7 +308,7 @@ class SetBackup(AccountBackup):
 
         await asyncio.gather(*map(compare, sorted({*kept, *noted} - (existing - listed.keys()))))
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
-        self._vanished = vanished_streams(self._writer.sets(), previous, existing, given_up, verdicts, intact, returned)
+        self._vanished = vanished_streams(self._writer.sets(), previous, existing, given_up, verdicts, intact)
         self.advice = {
             name: advised(listed[name].state, listed[name].config, several=bool(one.others))
             for name, one in self.vanished.items()

@@ -174,9 +174,8 @@ class _Interval:
             young += [state.last_seq] if state.last_ts > cutoff and state.last_seq >= self._first else []
             # A mirror keeps the times of its origin.
             young += [state.last_seq + 1] if state.seen_ns > cutoff and not self._is_mirror else []
-        only_earlier = self._first + self._front <= before.last_seq + 1
+        youngest = before.last_ts if self._first + self._front <= before.last_seq + 1 else now.last_ts
         # Only a message that is still there needs the tolerance: it is younger than the removed ones.
-        is_certain = now.first_ts <= cutoff if now.messages else now.last_ts <= cutoff - CLOCKS_NS
-        is_certain = is_certain or (only_earlier and before.last_ts <= cutoff - CLOCKS_NS)
+        is_due = youngest <= cutoff - CLOCKS_NS or (bool(now.messages) and now.first_ts <= cutoff)
         is_early = bool(before.messages) and before.first_ts > cutoff - CLOCKS_NS
-        return max(0, min(young) - self._first), is_certain and not is_early
+        return max(0, min(young) - self._first), is_due and not is_early

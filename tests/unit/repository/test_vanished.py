@@ -102,6 +102,14 @@ def test_a_purge_protects_no_set_for_good(days, cause, is_kept):
     assert vanished_streams(sets[:1], sets[0], {"A"}, (), {("A", ONE): PURGE}) == {}
 
 
+@pytest.mark.parametrize(("cause", "after"), [("", ""), ("unknown", "unknown"), ("purged", "unreadable")])
+def test_a_set_with_intact_messages_joins_an_open_loss(cause, after):
+    three = "20261122T020000Z"
+    sets = [a_set(ONE, {}), a_set(TWO, {}), a_set(three, {}, {"A": Vanished(TWO, AT, exists=True, cause=cause)})]
+    found = vanished_streams(sets, sets[2], {"A"}, (), {("A", ONE): PURGE}, {"A": [ONE]})
+    assert found == {"A": Vanished(TWO, AT, exists=True, others=(ONE,), cause=after)}
+
+
 def test_an_accepted_loss_moves_to_the_older_sets_with_the_stream():
     three, accepted = "20261122T020000Z", Vanished(TWO, AT, AT)
     last = a_set(three, {}, {"A": accepted, "B": accepted})

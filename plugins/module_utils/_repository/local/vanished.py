@@ -23,7 +23,8 @@ from .sets import BackupSet
 Verdicts = t.Mapping[tuple[str, str], Verdict]
 # A purge can be deliberate. So one that may be a loss in disguise protects its set only for this long.
 _PURGE_KEPT = 30 * 86400 * SECOND
-_KINDS = {PURGED: Kind.PURGED, UNKNOWN: Kind.UNKNOWN, UNREADABLE: Kind.PURGED}
+# The causes of an entry, the least serious first. A certain loss has none.
+_KINDS = {PURGED: Kind.PURGED, UNREADABLE: Kind.PURGED, UNKNOWN: Kind.UNKNOWN}
 
 
 def known_kind(gone: Vanished) -> Kind:
@@ -38,21 +39,19 @@ def vanished_streams(
     given_up: t.Sequence[str],
     verdicts: Verdicts,
     intact: t.Mapping[str, t.Sequence[str]] = types.MappingProxyType({}),
-    returned: t.Mapping[str, t.Sequence[str]] = types.MappingProxyType({}),
 ) -> dict[str, Vanished]:
     """The vanished streams to note in the next set, after the set `previous`.
 
     `live`: the account's streams. `given_up`: globs of losses that a person accepts. `verdicts`: a set without one
     stays as it is, except that the last backup of a missing stream is protected. `intact`: for the streams that are
-    no longer suspect, the sets with the messages that were corrupt. `returned`: older sets that were restored since
-    `previous`.
+    no longer suspect, the sets with the messages that were corrupt.
     """
     if previous is None or previous.about is None:
         return {}
     at, there = now(), {one.name: one for one in sets}
     kept = {name: one.digest for name, one in previous.about.streams.items() if one.digest}
     names = sorted({*previous.about.vanished, *kept})
-    accepted, found = Selector(names, given_up), {}
+    accepted, found, older = Selector(names, given_up), {}, _older_losses(previous, verdicts, intact)
     for name in names:
         gone, exists = previous.about.vanished.get(name), name in live
         if gone and gone.given_up:
@@ -66,16 +65,29 @@ def vanished_streams(
                 gone = with_set(gone, previous.name, cause_of(verdict), at)
         elif exists and name in accepted and (gone is None or gone.given_up):
             gone = _accepted_purge(sets, previous, verdict, at, is_named=name in given_up) or gone
-        for one in returned.get(name, ()):
-            if (own := verdicts.get((name, one))) and _is_lost(own):
-                gone = with_set(gone, one, cause_of(own), at)
-        if sets_lost := [one for one in intact.get(name, ()) if (own := verdicts.get((name, one))) and own.is_loss]:
-            gone = _with_unreadable(gone, sets_lost, at)
+        for one, cause in older.get(name, ()):
+            gone = with_set(gone, one, cause, at)
         if gone:
             confirmed = gone.given_up or (at if name in accepted else "")
             found[name] = dataclasses.replace(
                 gone, exists=exists, given_up=confirmed, others=tuple(sorted(gone.others))
             )
+    return found
+
+
+def _older_losses(
+    previous: BackupSet, verdicts: Verdicts, intact: t.Mapping[str, t.Sequence[str]]
+) -> dict[str, list[tuple[str, str]]]:
+    """By stream, further sets with messages that the set `previous` lacks too, each with its cause."""
+    protected, found = unconfirmed(previous), dict[str, list[tuple[str, str]]]()
+    for name, one in sorted(verdicts):
+        verdict = verdicts[name, one]
+        # Only a restore since `previous` makes a run compare any other set.
+        was_restored = one != previous.name and not (name in protected and one in protected[name].sets)
+        if one in intact.get(name, ()) and verdict.is_loss:
+            found.setdefault(name, []).append((one, UNREADABLE))
+        elif was_restored and _is_lost(verdict):
+            found.setdefault(name, []).append((one, cause_of(verdict)))
     return found
 
 
@@ -103,16 +115,8 @@ def with_set(gone: Vanished | None, name: str, cause: str, at: str) -> Vanished:
     """The entry with the set of a further loss. The more serious cause counts."""
     if gone is None or gone.given_up:
         return Vanished(name, at, cause=cause)
-    cause = max(cause, gone.cause) if cause and gone.cause else ""
+    cause = max(cause, gone.cause, key=list(_KINDS).index) if cause and gone.cause in _KINDS else ""
     return dataclasses.replace(gone, others=tuple({*gone.others, name} - {gone.set}), cause=cause)
-
-
-def _with_unreadable(gone: Vanished | None, sets: t.Sequence[str], at: str) -> Vanished:
-    """The entry with these sets added. The cause of an open loss stays, unless its protection would expire."""
-    entry = gone if gone and not gone.given_up else Vanished(min(sets), at, cause=UNREADABLE)
-    first, *others = sorted({*entry.sets, *sets})
-    cause = UNREADABLE if entry.cause == PURGED else entry.cause
-    return dataclasses.replace(entry, set=first, others=tuple(others), cause=cause)
 
 
 def _ends(gone: Vanished, verdict: Verdict | None, at: str) -> bool:

@@ -60,7 +60,6 @@ class Heir:
     #: For those of them that exist: the value of on_conflict that brings their messages back.
     advice: dict[str, str] = dataclasses.field(default_factory=dict)
     notes: list[Note] = dataclasses.field(default_factory=list)
-    _causes: dict[tuple[str, str], str] = dataclasses.field(default_factory=dict, init=False)
 
     @functools.cached_property
     def _identities(self) -> list[t.Any]:
@@ -109,7 +108,7 @@ class Heir:
 
         `known`: the losses that this host has found before. It can name them even without a key.
         """
-        lost = [stream for stream in known if not self.confirmed(stream)]
+        lost = {stream: "" for stream in known if not self.confirmed(stream)}
         if self.gives_up_all or (known and not lost):
             return []
         try:
@@ -133,15 +132,15 @@ class Heir:
             lost = self._compare(Labels(store, account), name, asked, newest, find_overlap, recorded)
             both = before.keys() & newest.keys()
             suspect = (one for one in both if may_lack_more(before[one].suspect, newest[one].suspect))
-            lost += [one for one in suspect if not (one in lost or self.confirmed(one))]
+            lost.update({one: "" for one in suspect if not (one in lost or self.confirmed(one))})
         # A suspect backup has a warning of its own.
         for stream in (one for one in lost if not (one in newest and newest[one].suspect)):
             was = self.vanished.get(stream)
-            gone = with_set(was, name, self._causes.get((stream, name), ""), now())
+            gone = with_set(was, name, lost[stream], now())
             if stream in newest:
                 self.advice[stream] = advised(newest[stream].state, newest[stream].config, several=bool(was))
             self.vanished[stream] = dataclasses.replace(gone, exists=stream in newest)
-        return lost
+        return list(lost)
 
     def _compare(
         self,
@@ -151,27 +150,27 @@ class Heir:
         newest: t.Mapping[str, Manifest],
         find_overlap: FindOverlap,
         recorded: t.Container[str],
-    ) -> list[str]:
-        """The streams that lack messages of their `backups` in the set `name`.
+    ) -> dict[str, str]:
+        """The streams that lack messages of their `backups` in the set `name`, each with the `cause` of its entry.
 
         New messages soon hide a loss, and this host can be lost too. So the store keeps a label for each.
         """
-        logs, lost = merge_log.MergeLogs(PublicRecords(labels.store, labels.account)), []
+        logs, lost = merge_log.MergeLogs(PublicRecords(labels.store, labels.account)), {}
         for old in backups:
             stream, label = old.stream, f"{name}.{LOST}-{sha256(old.stream)[:32]}"
-            lacks = not self.confirmed(stream) and (stream, name) not in self.recovered
+            lacks, cause = not self.confirmed(stream) and (stream, name) not in self.recovered, ""
             if lacks and (new := newest.get(stream)):
                 known = Kind.RECREATED if stream in recorded or label in labels else None
                 # The label outlasts the suspicion, which ends when the server stops counting its corrupt messages.
                 is_corrupt = corruption(new.suspect) not in (None, corruption(old.suspect))
                 verdict = None if is_corrupt else _judge(old, new, logs.merges(stream), known, find_overlap)
-                lacks, self._causes[stream, name] = verdict is None or verdict.protects, cause_of(verdict)
+                lacks, cause = verdict is None or verdict.protects, cause_of(verdict)
             elif lacks:
                 at = max((time_ns(one.finished_at) for one in newest.values()), default=0)
                 lacks = judge(state_of(old), None, Evidence(at)).protects
             if lacks:
                 labels.write(label)
-                lost.append(stream)
+                lost[stream] = cause
             else:
                 labels.remove(label)
         return lost
