@@ -187,7 +187,7 @@ findings:
       version_added: 1.4.0
 unproven:
   description:
-    - Streams that can have lost messages without a finding, each with C(account), C(stream) and C(cause).
+    - Streams that can have lost messages which no finding names, each with C(account), C(stream) and C(cause).
     - V(not_compared) means that only counts were compared with the backup. Ruling out a rollback needs an entry in
       O(accounts) that may get messages.
     - V(restore) means that a restore has set the stream back, and that it has removed messages before or after that.

@@ -44,8 +44,8 @@ class Judge:
         #: By tool, verdict, and whether the tool had a loss to report.
         self.counts = collections.Counter[tuple[str, str, bool]]()
         self.findings: list[Finding] = []
-        #: What the last report of each tool said, and what it had to report.
-        self._said: dict[str, str] = {}
+        #: Whether the last report of each tool had a doubt, and what it had to report.
+        self._doubts: dict[str, bool] = {}
         self._due: dict[str, dict[Message, str]] = {}
 
     def _record(self, tool: str, verdict: str, *, due: bool, cause: str = "", detail: str = "") -> str:
@@ -74,7 +74,7 @@ class Judge:
         """Judge a report of backup, assess, history or a merge in check mode, before `truth` has any new set."""
         truth, said, lost = self._truth, reports.claim(report, self._label), self._provable(tool)
         told = f"{report['sentence']} {sorted(reports.codes(report, self._label))}"
-        self._said[tool], self._due[tool] = said, lost
+        self._doubts[tool], self._due[tool] = reports.doubts(report, self._label), lost
         if "empty_meta_file" in truth.missing().values() and reports.calls_lost(report, self._label):
             return self._record(tool, FALSE_ALARM, due=True, cause="the messages are on the disk", detail=told)
         if lost and said == CLEAR:
@@ -134,7 +134,7 @@ class Judge:
         left = {one: wanted[one] for one in wanted.keys() & self._truth.missing().keys()}
         detail = f"{len(left)} of {len(wanted)} messages are still lost, and {len(destroyed)} were destroyed: {last}"
         verdict = NOT_UNDONE if left or destroyed else AGREED
-        if left and not destroyed and len(self._truth.incidents) > 1 and self._said.get(tool) == UNSURE:
+        if left and not destroyed and len(self._truth.incidents) > 1 and self._doubts.get(tool):
             verdict = UNSURE  # it has named one loss, and says that it cannot tell of another
         cause = "destroys messages" if destroyed else _causes(left)
         return self._record(tool, verdict, due=bool(wanted), cause=cause, detail=detail) == AGREED

@@ -213,5 +213,8 @@ class Play:
                 last = self.host.restore(one)["sentence"]
         self.world.mend_meta_file()
         destroyed = truth.restored(self.world.read())
+        if self.world.has_dropped_messages():
+            truth.blame("flip_bit", wanted)
+            wanted = {}
         if self.judge.undo("restore", wanted, destroyed, last):
             truth.incidents.remove("empty_meta_file")

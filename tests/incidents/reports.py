@@ -46,9 +46,13 @@ def claim(report: Report, label: str) -> str:
     is_open = any(one["open_loss"] and one["object"] == label for one in details.get("timeline") or ())
     if found & _ALARMS or (is_open and "loss_unproven" not in found) or plans(report, label):
         return LOSS
-    if found & _DOUBTS or label in (details.get("unproven") or ()) or has_failed(report):
-        return UNSURE
-    return CLEAR
+    return UNSURE if doubts(report, label) else CLEAR
+
+
+def doubts(report: Report, label: str) -> bool:
+    """Whether it cannot rule out a loss, beside any that it names."""
+    is_unproven = label in (report["details"].get("unproven") or ())
+    return bool(codes(report, label) & _DOUBTS) or is_unproven or has_failed(report)
 
 
 def only_purged(report: Report, label: str) -> bool:

@@ -112,6 +112,10 @@ class Truth:
         self.incidents = incidents + ["restore"] * bool(destroyed)
         return destroyed
 
+    def blame(self, cause: str, messages: Iterable[Message]) -> None:
+        """Give those of the messages that are still missing another cause."""
+        self._causes.update(dict.fromkeys(self._causes.keys() & messages, cause))
+
     def _see(self, seen: Seen) -> None:
         self.live = seen
         self._known |= seen.messages

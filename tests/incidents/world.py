@@ -151,6 +151,10 @@ class World:
                 block.write_bytes(content)
                 self.damaged = True
 
+    def has_dropped_messages(self) -> bool:
+        """Whether the server says so. Rebuilding its index drops the rest of the block with the flipped bit."""
+        return self.damaged and self.seen.exists and "lost" in oracle.stream_info(self.endpoint, self._stream)["state"]
+
     def empty_meta_file(self) -> None:
         """The server then cannot load the stream, but keeps its messages."""
         if self.seen.exists:

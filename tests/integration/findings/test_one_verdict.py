@@ -317,6 +317,22 @@ def test_jobs_that_leave_after_their_merge_leave_doubt(make_server, tmp_path):
     assert scene.doubts() == [("JOBS", "acknowledgements")]
 
 
+def test_a_certain_loss_hides_no_doubt(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("JOBS")
+    scene.work(5)
+    scene.server.stop()
+    shutil.copytree(scene.server.store, scene.home / "later disk")
+    scene.server.start()
+    scene.hot_key()
+    saved = tmp_path / "state.json"
+    saved.write_text(json.dumps(scene.check()))
+    shutil.rmtree(scene.home / "old disk")
+    (scene.home / "later disk").rename(scene.home / "old disk")
+    scene.old_disk()
+    assert [one["id"] for one in scene.findings(last_picture=str(saved))] == ["stream_behind"]
+    assert scene.doubts(last_picture=str(saved)) == [("JOBS", "acknowledgements")]
+
+
 @pytest.mark.parametrize(("name", "word"), [("S", "stream_purged"), ("JOBS", "loss_unproven")])
 def test_messages_that_a_rollback_returns_make_up_for_no_lost_ones(make_server, tmp_path, name, word):
     scene = Scene(make_server(), "directory", tmp_path).begin(name)

@@ -114,7 +114,7 @@ class _Named(t.NamedTuple):
 
 
 class Losses(t.NamedTuple):
-    """`unproven`: the streams without a finding that can still have lost messages, each with the cause.
+    """`unproven`: the streams that can have lost messages which no finding names, each with the cause.
 
     `purged`: the extent of the purges since each stream's newest backup, accepted or not.
     """
@@ -173,13 +173,13 @@ def find_losses(
             for group in groups:
                 backup = _best_backup(now, group, losses, older, at_ns)
                 found.append(_finding(now, group, backup, unlisted, accounts, compared=compared, merges=merges))
-            continue
-        found += [] if key in unfinished else _possible_losses(now, unaccepted, losses, older, accounts)
-        current = (one for one in relevant if not one.earlier.recovery_point)
-        if reset := [one.earlier for one in current if one.verdict.is_broken and not losses]:
-            found.append(_reset(max(reset, key=lambda one: one.taken)))
-        elif now is not None:
-            found.extend(_consumers(now, [one for one in judged if not one.earlier.recovery_point], last_merge))
+        else:
+            found += [] if key in unfinished else _possible_losses(now, unaccepted, losses, older, accounts)
+            current = (one for one in relevant if not one.earlier.recovery_point)
+            if reset := [one.earlier for one in current if one.verdict.is_broken and not losses]:
+                found.append(_reset(max(reset, key=lambda one: one.taken)))
+            elif now is not None:
+                found.extend(_consumers(now, [one for one in judged if not one.earlier.recovery_point], last_merge))
         unnamed = (one for one in relevant if not (one.earlier.path and one in unaccepted))
         if cause := next(filter(None, (_doubt(one, now, entries) for one in unnamed)), ""):
             unproven[key] = cause
