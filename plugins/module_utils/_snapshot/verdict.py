@@ -467,11 +467,9 @@ class _Case:
             is_back = None
         if is_back:
             return self._of_same_stream()
-        is_counted = self._evidence.overlap and self._evidence.overlap.counts
-        left = (self._left() if is_counted else self._most_left() if self._replaced else 0) or 0
-        lost = max(1, min(self._retained, max(self._before.messages - left, self._reverted)))
         if known is Kind.PURGED:
-            keys = self._evidence.keys
+            keys, is_counted = self._evidence.keys, self._evidence.overlap and self._evidence.overlap.counts
+            lost = self._lacking(self._left() if is_counted else self._most_left() if self._replaced else 0)
             return Verdict(Kind.PURGED, lost=keys.vanished + self._reverted if keys else lost, removal=self._removal)
         # Only other backups were restored. That raises the sequences too, so they prove nothing.
         bypassed = bool(restores) and not any(one.own for one in restores) and (bool(known) or self._is_other)
@@ -479,12 +477,16 @@ class _Case:
             # Acknowledgements can explain any number of missing jobs, also those that a restore has left out.
             if not known and (not (self._now.traits.queue and self._is_other) or self._is_back()):
                 return self._of_same_stream()
-            return Verdict(Kind.UNKNOWN if is_back is None else Kind.INCOMPLETE, lost=lost)
+            return Verdict(Kind.UNKNOWN if is_back is None else Kind.INCOMPLETE, lost=self._lacking(self._left()))
         if not (known or self._is_other):
             return self._of_same_stream()
         # No message is left to compare. A restore fits only if ordinary removal can have taken them all since.
-        is_evident = bypassed or (self._removal.purged > 0 and known is not Kind.UNKNOWN)
+        is_evident = (bypassed or self._removal.purged > 0) and known is not Kind.UNKNOWN
         return Verdict(Kind.RECREATED if is_evident else Kind.UNKNOWN, lost=self._retained)
+
+    def _lacking(self, left: int | None) -> int:
+        """The size of an open loss. Unless it is known how many messages are `left`, that can be all of them."""
+        return max(1, min(self._retained, max(self._before.messages - (left or 0), self._reverted)))
 
     def _ends_otherwise(self) -> bool:
         """Whether older messages reach the last sequence of the earlier state, and its last message is absent.

@@ -93,6 +93,29 @@ def test_the_advice_leads_from_a_suspect_backup_to_the_intact_one(
     assert (followed, readable(server, 52)) == ([suspect, good], set(range(1, 53)))
 
 
+@pytest.mark.parametrize(("version", "retention"), [(V1, "limits"), (V2, "limits"), (V2, "workqueue")])
+def test_a_merge_that_drops_a_corrupt_message_keeps_its_backup(make_server, tmp_path, version, retention):
+    server, path = make_server(version=version), tmp_path / "APP"
+    fill(server, 50, retention=retention)
+    rounds.create_consumers(server, "ONE", ["worker"])
+    merge = {"on_conflict": "merge", "allow_data_loss": retention != "limits"}
+    early = grow_and_back_up(server, path)["set"]
+    rounds.ask(server, "STREAM.PURGE.ONE", {"seq": 5})
+    rounds.publish(server, "one.late", b"published after the first backup")
+    good = grow_and_back_up(server, path)["set"]
+    server.stop()
+    (block,) = server.store.rglob("streams/ONE/msgs/*.blk")
+    block.write_bytes(block.read_bytes().replace(b"after the first", b"after the firsu"))
+    server.start()
+    rounds.restore_account(server, path, set=early, **merge)
+    assert readable(server, 53) == set(range(1, 54)) - {52}
+    assert good in rounds.warned(grow_and_back_up(server, path), "stream_went_back")[0]
+    assert good in pruned(path)
+    rounds.restore_account(server, path, set=good, **merge)
+    assert readable(server, 54) == set(range(1, 55))
+    assert not rounds.warned(grow_and_back_up(server, path), "stream_went_back")
+
+
 def in_own_block(make_server: MakeServer) -> Server:
     """Later blocks keep the last sequence after an index rebuild, so the loss does not look like a rollback."""
     server = make_server(version=V2)

@@ -481,6 +481,40 @@ def test_a_backup_that_has_live_messages_at_later_sequences_duplicates_none(make
     assert (times, {one.time_ns for one in before} - set(times)) == (sorted(set(times)), set())
 
 
+def test_a_key_keeps_its_latest_value_if_that_has_the_lower_sequence(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
+    scene.write([1, 1, 1, 2, 3])
+    scene.hot_key()
+    longer = scene.night()["set"]
+    scene.replace()
+    scene.write([2])
+    (latest,) = (one for one in scene.contents() if one[0] == "KV_b.2")
+    scene.hot_key(10)
+    shorter = scene.night()["set"]
+    scene.restore(set=longer, streams=["KV_b"], on_conflict="replace")
+    scene.hot_key()
+    scene.restore(set=shorter, streams=["KV_b"], on_conflict="merge")
+    assert latest in scene.contents()
+
+
+def test_a_restore_of_a_later_backup_makes_no_doubt_certain(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("JOBS")
+    scene.play("lose_store new_key merge unlogged work")
+    later = scene.night()["set"]
+    assert [one["id"] for one in scene.findings()] == ["loss_unproven"]
+    scene.delete()
+    scene.restore(set=later, streams=["JOBS"])
+    assert [one["id"] for one in scene.findings()] == ["loss_unproven"]
+
+
+def test_a_partial_merge_counts_the_messages_that_are_still_missing(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.play("lose_store hot_key")
+    scene.merge(since="9")
+    (finding,) = scene.findings()
+    assert "up to 8 messages" in finding["detail"]
+
+
 def test_an_object_store_that_came_back_empty_keeps_the_set_of_its_other_objects(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("OBJ_o")
     scene.ask("STREAM.UPDATE.OBJ_o", {"name": "OBJ_o", "subjects": ["OBJ_o.>", "$O.o.>"], **CONFIGS["OBJ_o"]})

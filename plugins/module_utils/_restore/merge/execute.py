@@ -114,12 +114,12 @@ class MergeExecution(_Merging):
             file, StreamMeta(plan.config, plan.created or self._created()) if plan.backup.format == "V1" else None
         )
         await self._try_out()
-        live.hidden = await log.hidden_loss(job, self._existing) if self._merge.history.offset else ""
         await live.back_up(js, self._existing, plan.existing_consumers)
         await self._write()
         info = await live.now(js)
         if info.last_seq > self._merge.live.last_seq + _MANY and await live.catch_up(js, info):
             await self._write()
+        live.hidden = await log.hidden_loss(job, self._existing, live.corrupt, renumbers=self._merge.history.offset > 0)
 
     async def _before_deletion(self, fenced: StreamInfo) -> Choice | None:
         """Also ends the merged snapshot."""

@@ -140,10 +140,7 @@ async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges
         older, later = await around(js, info.name, newest, low.first, low.last)
         fork, younger = older.sequence if older else 0, later is not None
     proven = await _ends_alike(js, stored, info, low.between(1, fork)) if fork else None
-    # Streams with gaps need not have a sequence in common. Then the order of the times decides.
-    fork_ns = await _time_of(js, info, fork) if proven is None and fork and backup.state.messages else 0
-    first_ns = time_ns(backup.state.first_ts)
-    if proven is False or (fork_ns and first_ns and (fork < backup.state.first_seq) != (fork_ns < first_ns)):
+    if proven is False:
         raise _other_stream(backup, info, "The two streams have different messages at the same sequences")
     forked = younger or info.last_seq < last
     born = backup.manifest is not None and 0 < time_ns(backup.manifest.created) == time_ns(info.created)
@@ -179,15 +176,27 @@ async def _time_of(js: JetStream, info: StreamInfo, sequence: int) -> int:
 
 
 async def _ends_alike(js: JetStream, stored: Stored, info: StreamInfo, live: Ranges) -> bool | None:
-    """Whether the last sequence that both have is the same message; `None` if there is no such sequence."""
-    state = stored.backup.state
-    if live.last == state.last_seq and await _time_of(js, info, live.last) == time_ns(state.last_ts) > 0:
+    """Whether the last sequence that both have is the same message; `None` if there is no such sequence.
+
+    Streams with gaps can also have diverged after that sequence. Then the last live message does not fit between its
+    neighbours in the backup.
+    """
+    state, end_ns = stored.backup.state, await _time_of(js, info, live.last)
+    if live.last == state.last_seq and end_ns == time_ns(state.last_ts) > 0:
         return True
 
-    def last_common(stop: Stop) -> tuple[int, int]:
-        return max((one.stamp(-1) for one in stored.batches(stop, live)), default=(0, 0))
+    def read(stop: Stop) -> tuple[tuple[int, int], bool]:
+        common, earlier_ns = (0, 0), 0
+        for batch in filter(None, stored.batches(stop)):
+            common = shared.stamp(-1) if (shared := batch.among(live)) else common
+            earlier_ns = earlier.stamp(-1)[1] if (earlier := batch.between(1, live.last)) else earlier_ns
+            if later := batch.between(live.last + 1, batch.last):
+                return common, earlier_ns <= end_ns <= later.stamp(0)[1]
+        return common, earlier_ns <= end_ns
 
-    sequence, time = await in_thread(last_common)
+    (sequence, time), fits = await in_thread(read)
+    if end_ns and sequence != live.last and not fits:
+        return False
     now = await _time_of(js, info, sequence) if sequence else 0
     return now == time if now else None
 

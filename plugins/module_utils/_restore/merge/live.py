@@ -42,6 +42,8 @@ class MergedStream(ReplacedStream):
     merges = True
     #: See `hidden_loss`.
     hidden = ""
+    #: The result of `unreadable`.
+    corrupt = Ranges()
     _record: MergeRecord
     _began: float
     # When publishers were blocked and unblocked, on the monotonic clock.
@@ -58,6 +60,7 @@ class MergedStream(ReplacedStream):
         if found and not any(one.kind == "backup_suspect" for one in self.notes):
             messages = t.cast("Backup", self.saved).state.messages
             self.notes.append(Suspicion.about("damaged", found, messages).sentence(self.stream))
+        self.corrupt = found
         return found
 
     def _cluster(self, js: JetStream) -> str:

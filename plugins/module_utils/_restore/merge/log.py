@@ -33,6 +33,7 @@ from ..._repository.local.sets import LATEST
 from ..._repository.local.vanished import unconfirmed
 from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.repository import Repository
+from ..._snapshot.ranges import Ranges
 from ..._snapshot.removal import Rules
 from ..._snapshot.states import CLOCKS_NS, time_ns
 from ..._snapshot.verdict import Kind, Question
@@ -83,12 +84,13 @@ def _losses(repository: Repository) -> dict[str, Vanished]:
     return unconfirmed(other_set(repository, LATEST))
 
 
-async def hidden_loss(job: RestoreJob, info: StreamInfo) -> str:
-    """The ID of the stream's newest backup, if that is not the job's and the stream `info` has lost messages of it.
+async def hidden_loss(job: RestoreJob, info: StreamInfo, corrupt: Ranges, *, renumbers: bool) -> str:
+    """The ID of the stream's newest backup, if the merge hides that the stream `info` has lost messages of it.
 
-    A merge that renumbers the stream fills their sequences. No later run could see that loss without a record.
+    Renumbering fills their sequences, and dropping the `corrupt` messages looks like their ordinary removal. No later
+    run could see that loss without a record.
     """
-    repository = repository_of(job) if job.name == job.backup.stream else None
+    repository = repository_of(job) if job.name == job.backup.stream and (renumbers or corrupt) else None
     if repository is None:
         return ""
 
@@ -99,7 +101,13 @@ async def hidden_loss(job: RestoreJob, info: StreamInfo) -> str:
         return "", None, ()
 
     path, manifest, records = await in_thread(read)
-    if manifest is None or (newest := merge_log.backup_id(manifest)) == id_of(job.backup):
+    if manifest is None:
+        return ""
+    newest, intact = merge_log.backup_id(manifest), corrupt.between(manifest.state.first_seq, manifest.state.last_seq)
+    is_own = newest == id_of(job.backup)
+    if intact.without(manifest.suspect.corrupt if manifest.suspect else Ranges()):
+        return "" if is_own and _is_complete(job) else newest
+    if is_own or not renumbers:
         return ""
     always = (Question.END, Question.ABSENT)
     verdict = await judge_live(job.replaced.session, manifest, info, records, path=path, always=always)
