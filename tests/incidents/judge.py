@@ -61,14 +61,14 @@ class Judge:
         if tool == "assess" and (not truth.live.exists or truth.live.last_seq < truth.saved.last_seq):
             proven = ((one, cause) for one, cause in truth.missing().items() if one in truth.saved.messages)
             lost.update((one, cause) for one, cause in proven if cause not in _PURGES)
-        excused = set()
-        if truth.live.unreadable:
-            excused.add("flip_bit")  # the server still counts the message, so `backup_set` judges those who read it
+        # The server still counts them, so `backup_set` judges those who read them.
+        excused = truth.corrupt()
         if tool in ("assess", "restore"):
-            excused.add("replace")  # its confirmation has accepted the loss, except for the protection of the set
+            # Its confirmation has accepted the loss, except for the protection of the set.
+            excused |= {one for one, cause in lost.items() if cause == "replace"}
         if tool == "backup":
             lost = {one: cause for one, cause in lost.items() if cause not in _PURGES or one in truth.newest}
-        return {one: cause for one, cause in lost.items() if cause not in excused}
+        return {one: cause for one, cause in lost.items() if one not in excused}
 
     def report(self, tool: str, report: Report) -> str:
         """Judge a report of backup, assess, history or a merge in check mode, before `truth` has any new set."""
@@ -108,7 +108,7 @@ class Judge:
         if truth.live.exists and wrong and not reports.has_failed(backup):
             detail = f"The newest set lacks {len(lacks)} messages of the stream, and has {len(extra)} others."
             self._record("backup", FALSE_CLEAR, due=True, cause="the set differs", detail=detail)
-        elif truth.live.unreadable and flipped - restored and verified == CLEAR and not reports.has_failed(backup):
+        elif truth.corrupt() - restored and verified == CLEAR and not reports.has_failed(backup):
             self._record("verify", FALSE_CLEAR, due=True, cause="flip_bit", detail=verify["sentence"])
         elif verified != CLEAR and not truth.incidents and not reports.has_failed(backup):
             self._record("verify", FALSE_ALARM, due=False, cause="no open loss", detail=verify["sentence"])

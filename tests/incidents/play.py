@@ -194,8 +194,8 @@ class Play:
         variables |= {"restore_repository": str(self.host.copy())} if copy else {}
         destroyed, last = self._run_restores([variables])
         wanted = {one: cause for one, cause in wanted.items() if not part or one == middle}
-        if truth.live.unreadable:  # a merge takes the server's word that it has the message
-            wanted = {one: cause for one, cause in wanted.items() if cause != "flip_bit"}
+        for one in truth.corrupt():  # a merge takes the server's word that it has the message
+            wanted.pop(one, None)
         undone = self.judge.undo("restore", wanted, destroyed, last["sentence"])
         if undone and not (part or copy or truth.restorable()):
             truth.undone()

@@ -72,6 +72,8 @@ class Truth:
         self._wanted: Messages = frozenset()
         self._causes: dict[Message, str] = {}
         self._unrecorded: dict[Message, str] = {}
+        # Missing messages that the server has stopped counting.
+        self._uncounted: set[Message] = set()
 
     def keep(self, messages: Iterable[Message]) -> Messages:
         return self._limits.keep(messages, self._clock())
@@ -86,6 +88,8 @@ class Truth:
     def incident(self, cause: str, seen: Seen, *, always: bool = False) -> Messages:
         """Returns the messages that it has cost. `always`: it counts even if the stream has the same messages."""
         before = self.live
+        if not before.unreadable:
+            self._uncounted.update(self._causes)
         self._see(seen)
         gone = self.keep(before.messages | seen.messages) & before.messages - seen.messages
         self._causes.update(dict.fromkeys(before.messages - seen.messages, cause))
@@ -121,6 +125,7 @@ class Truth:
         self._known |= seen.messages
         self._wanted &= self.keep(self._wanted | seen.messages)
         self._causes = {one: cause for one, cause in self._causes.items() if one not in seen.messages}
+        self._uncounted -= seen.messages
 
     def backed_up(self, sets: dict[str, Messages]) -> None:
         self.sets, self._unrecorded = sets, {}
@@ -141,6 +146,11 @@ class Truth:
         """The messages that the stream should have and lacks, each with the incident that took it."""
         due = self._wanted & self.keep(self._wanted | self.live.messages)
         return {one: self._causes[one] for one in due - self.live.messages}
+
+    def corrupt(self) -> set[Message]:
+        """Those of them that the server cannot read, but still counts."""
+        flipped = {one for one, cause in self.missing().items() if cause == "flip_bit"}
+        return flipped - self._uncounted if self.live.unreadable else set()
 
     def restorable(self) -> dict[Message, str]:
         """Those of them that a retained backup holds."""

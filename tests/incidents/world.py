@@ -19,7 +19,7 @@ import nats.errors
 from servers import oracle
 from servers.cluster import Cluster
 from servers.config import Options
-from servers.server import Server
+from servers.server import Server, ServerError
 
 from .application import Application, call, read
 from .draws import Case
@@ -119,8 +119,15 @@ class World:
 
     def lose_disk(self) -> None:
         node = self._holder()
-        with self._down([node], killed=True):
-            node.wipe()
+        try:
+            with self._down([node], killed=True):
+                node.wipe()
+        except ServerError:
+            if "consumer assignment error" not in node.tail():
+                raise
+            # The server has replayed the restore that created an R1 stream. Its consumers need another restart.
+            with self._down([node]):
+                pass
 
     def copy_disk(self) -> None:
         with self._down(self._nodes):
