@@ -560,20 +560,24 @@ class _Case:
             hidden_by = went.cause or ("merge" if merged and self._may_count_others() else "")
         else:
             lost, hidden_by = 0, went.cause
-        lost = lost or self._never_restored() or self._vanished_objects()
+        lost = lost or self._never_restored()
+        objects = self._vanished_objects() if self._survives or not lost else 0
+        lost = lost or objects
         if not (lost or (went.purged and not (self._replaced or self._is_bucket))):
             return Verdict(Kind.CONTINUED, removal=went, hidden_by=hidden_by)
         # A stream that came back empty keeps its creation time, and overwrites can hide its new first messages.
         overwritten = not self._survives and now.messages and now.first_seq > before.last_seq + 1
         emptied = overwritten and went.cause in ("overwrites", "ttl") and not self._evidence.kept_running
-        may_mask = lost and (emptied or self._is_unlogged) and not (self._is_logged or self._evidence.known)
+        may_mask = lost and (emptied or objects or self._is_unlogged) and not (self._is_logged or self._evidence.known)
         return Verdict(Kind.PURGED, lost=lost, may_mask_loss=bool(may_mask), removal=went, hidden_by=hidden_by)
 
     def _vanished_objects(self) -> int:
-        """For an object store without any earlier message. A deleted or replaced object keeps its metadata subject."""
+        """After a possible loss of the disk or a partial restore. A deleted or replaced object keeps its metadata."""
         rules = self._now.traits.rules
-        keys = self._keys() if rules and rules.objects and not (self._survives or self._evidence.kept_running) else None
-        return keys.vanished if keys else 0
+        if not (rules and rules.objects and self._removal.messages):
+            return 0
+        may_be_cut = not self._evidence.kept_running and (not self._survives or self._lacks_end())
+        return keys.vanished if (may_be_cut or self._is_unlogged) and (keys := self._keys()) else 0
 
     def _never_restored(self) -> int:
         """How many messages are absent because the restored backup lacks them. No ordinary removal explains those."""

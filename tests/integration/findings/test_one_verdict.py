@@ -528,6 +528,34 @@ def test_an_object_store_that_came_back_empty_keeps_the_set_of_its_other_objects
     assert scene.keeps_first()
 
 
+def put_object(scene, name, nuid, chunk=True):
+    if chunk:
+        rounds.publish(scene.server, f"$O.o.C.{nuid}", b"data")
+    rounds.publish(scene.server, f"$O.o.M.{name}", json.dumps({"nuid": nuid}).encode())
+
+
+@pytest.mark.parametrize("incident", ["rollback", "partial restore", "rename"])
+def test_an_object_is_missed_although_older_ones_survive(make_server, tmp_path, incident):
+    scene = Scene(make_server(), "directory", tmp_path).begin("OBJ_o")
+    config = {"name": "OBJ_o", "subjects": ["OBJ_o.>", "$O.o.>"], **CONFIGS["OBJ_o"]}
+    scene.ask("STREAM.UPDATE.OBJ_o", config)
+    put_object(scene, "bG9zdA==", "first")
+    scene.first = scene.night()["set"]
+    if incident == "rollback":
+        scene.old_disk()
+    elif incident == "partial restore":
+        scene.delete()
+        scene.bring_back(until="20")
+        scene.unlogged()
+    else:
+        put_object(scene, "bmV3", "first", chunk=False)
+        scene.purge(filter="$O.o.M.bG9zdA==")
+    scene.write([9] * 30, headers={"Nats-Rollup": "sub"})
+    assert [one["id"] for one in scene.findings()] == ([] if incident == "rename" else ["stream_purged"])
+    scene.night()
+    assert scene.keeps_first() == (incident != "rename")
+
+
 def test_a_merge_can_fill_the_empty_end_of_a_restored_backup(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("S")
     scene.purge()

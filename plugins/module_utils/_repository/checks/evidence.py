@@ -11,7 +11,7 @@ import contextlib
 import typing as t
 
 from ..._snapshot.errors import FormatError
-from ..._snapshot.removal import is_marker
+from ..._snapshot.removal import chunks_of, is_marker
 from ..._snapshot.states import State
 from ..._snapshot.verdict import Absent, Counts, Evidence, Keys, Overlap, Question, Restore, Verdict
 from ..._store.place import StoreError
@@ -130,14 +130,16 @@ class Stored(t.NamedTuple):
     def keys(self, now: State, subjects: t.Container[int], at_ns: int) -> Keys | None:
         """Its keys that a later state lacks. `subjects`: the hashes of that state's subjects."""
         rules = [one.traits.rules for one in (self.state, now) if one.traits.rules]
-        has_value: dict[int, bool] = {}
+        has_value, objects = dict[int, bool](), any(one.objects for one in rules)
         with contextlib.suppress(*_UNREADABLE):
             for batch in self._batches():
                 absent = batch.where(hash(one) not in subjects for one in batch.subjects)
-                for subject, one in zip(absent.subjects, absent.messages(payloads=False)):
+                for subject, one in zip(absent.subjects, absent.messages(payloads=objects)):
                     is_gone = is_marker(one.header) or any(each.expired(one, at_ns) for each in rules)
-                    is_chunk = any(each.objects for each in rules) and subject.split(b".")[2:3] != [b"M"]
-                    has_value[hash(subject)] = not (is_gone or is_chunk)
+                    is_chunk = objects and subject.split(b".")[2:3] != [b"M"]
+                    # A client purges the old metadata of an object that it renames, and keeps the chunks.
+                    is_renamed = objects and hash(chunks_of(one.subject, one.payload).encode()) in subjects
+                    has_value[hash(subject)] = not (is_gone or is_chunk or is_renamed)
             return Keys(vanished := sum(has_value.values()), len(has_value) - vanished)
         return None
 
