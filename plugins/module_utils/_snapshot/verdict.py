@@ -365,6 +365,8 @@ class _Case:
     def _is_reused(self) -> bool | None:
         """Whether sequences of the earlier state hold other messages; `None` if that is unknown."""
         before, now = self._before, self._now
+        if self._gained and self._fills_end():
+            return False
         if self._gained and not self._noted:
             return self._hides_rollback() if before.messages else False
         if self._other_start or self._new < 0:
@@ -376,6 +378,12 @@ class _Case:
         if end is None or not end.next_ns or end.next_seq > before.last_seq or now.traits.mirror:
             return False
         return self._is_later(end.next_ns) or end.next_seq == before.last_seq
+
+    def _fills_end(self) -> bool:
+        """Whether the stream has all messages of an earlier state that a partial merge left with an empty end."""
+        before, end = self._before, self._evidence.overlap
+        is_empty = end is not None and end.last_ns == before.last_ts > 0 and end.last_seq < before.last_seq
+        return is_empty and (self._left() or 0) >= before.messages
 
     @functools.cached_property
     def _reverted(self) -> int:

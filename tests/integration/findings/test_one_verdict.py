@@ -567,6 +567,20 @@ def test_a_merge_can_fill_the_empty_end_of_a_restored_backup(make_server, tmp_pa
     assert [one["id"] for one in scene.findings()] == []
 
 
+def test_messages_in_the_empty_end_of_a_backup_are_no_rollback(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.play("old_disk night")
+    scene.merge(until="15")
+    scene.server.stop()
+    scene.server.start()
+    partial = scene.night()["set"]
+    scene.hot_key()
+    scene.merge()
+    assert scene.findings() == []
+    assert not scene.restore(set=partial, streams=["S"], on_conflict="merge")["changed"]
+    assert (scene.night()["vanished"], scene.open_losses()) == ([], [])
+
+
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
     scene.write([3])

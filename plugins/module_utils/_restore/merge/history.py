@@ -142,7 +142,10 @@ async def _compare(js: JetStream, stored: Stored, info: StreamInfo, held: Ranges
     proven = await _ends_alike(js, stored, info, low.between(1, fork)) if fork else None
     if proven is False:
         raise _other_stream(backup, info, "The two streams have different messages at the same sequences")
-    forked = younger or info.last_seq < last
+    # A partial merge leaves empty sequences at the end, and the next one fills them.
+    fills_end = younger and proven and any(one.at > newest for one in merges)
+    fills_end = fills_end and await _time_of(js, info, fork) == newest
+    forked = (younger and not fills_end) or info.last_seq < last
     born = backup.manifest is not None and 0 < time_ns(backup.manifest.created) == time_ns(info.created)
     if not proven and (forked or not born):
         await _require_successor(js, backup, info, held.after(last))
@@ -191,8 +194,8 @@ async def _ends_alike(js: JetStream, stored: Stored, info: StreamInfo, live: Ran
             common = shared.stamp(-1) if (shared := batch.among(live)) else common
             earlier_ns = earlier.stamp(-1)[1] if (earlier := batch.between(1, live.last)) else earlier_ns
             if later := batch.between(live.last + 1, batch.last):
-                return common, earlier_ns <= end_ns <= later.stamp(0)[1]
-        return common, earlier_ns <= end_ns
+                return common, earlier_ns < end_ns < later.stamp(0)[1]
+        return common, earlier_ns < end_ns
 
     (sequence, time), fits = await in_thread(read)
     if end_ns and sequence != live.last and not fits:
