@@ -19,6 +19,7 @@ bugfixes:
     of a newer one's messages from retention.
   - restore - a stream without replicas can be merged although one of its messages is corrupt on the server.
   - restore - the merge of a backup from before another merge could duplicate the messages that had been renumbered.
+  - restore - after a rollback, a merge could take a key's older value for the later one, because it had the higher sequence.
   - history - a partial restore of a queue no longer counts as undoing its loss, and compacting a bucket is no purge.
   - >-
     history - with many streams, the recovery point of a loss could be too early, so that the printed command restored

@@ -16,6 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight import unloaded
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1.encode import meta_members
 
+from chaos.driver import kill_at
 from integration import expect, rounds
 from integration.advice import commands, in_terminal
 from integration.cluster import kit
@@ -226,6 +227,28 @@ def test_a_restore_without_the_system_account(make_server, tmp_path, retention):
         assert oracle.dump(scene.server, "ORDERS") == scene.before["messages"]
     scene.run(text)
     scene.assert_intact()
+
+
+@pytest.mark.parametrize("limit", [{"max_streams": 2}, {"max_file": 10**6 + 10**4}], ids=["streams", "bytes"])
+def test_an_account_with_room_for_only_that_stream(make_server, tmp_path, limit):
+    scene = Scene(make_server(), tmp_path, max_bytes=10**6)
+    scene.configure({"accounts": {"APP": {"jetstream": limit}}})
+    fails(RESTORE, scene.damage().restore, FINDING, "90 messages", changed=True)
+    assert oracle.dump(scene.server, "ORDERS") == scene.before["messages"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_files", [True, False])
+@pytest.mark.parametrize("point", ["make:STREAM.CREATE", "create:STREAM.CREATE", "delete_probe:STREAM.DELETE"])
+def test_a_run_is_killed_while_it_looks_for_files(scene, has_files, point):
+    if has_files:
+        scene.damage()
+    else:
+        restart(scene.server, lambda: shutil.rmtree(scene.directory))
+    kill_at("account_restore", scene.restore, f"{point}.answer#1")
+    expect.run_here(RESTORE, scene.restore)
+    assert oracle.dump(scene.server, "ORDERS") == scene.before["messages"][: None if has_files else 40]
+    assert sorted(oracle.picture(scene.server)) == ["AUDIT", "ORDERS"]
 
 
 def test_a_recovery_keeps_the_files(scene):

@@ -138,7 +138,8 @@ class Stored(t.NamedTuple):
                     is_gone = is_marker(one.header) or any(each.expired(one, at_ns) for each in rules)
                     is_chunk = objects and subject.split(b".")[2:3] != [b"M"]
                     # A client purges the old metadata of an object that it renames, and keeps the chunks.
-                    is_renamed = objects and hash(chunks_of(one.subject, one.payload).encode()) in subjects
+                    chunks = chunks_of(one.subject, one.payload).encode(errors="replace") if objects else b""
+                    is_renamed = hash(chunks) in subjects
                     has_value[hash(subject)] = not (is_gone or is_chunk or is_renamed)
             return Keys(vanished := sum(has_value.values()), len(has_value) - vanished)
         return None
