@@ -88,7 +88,7 @@ class Truth:
     def incident(self, cause: str, seen: Seen, *, always: bool = False) -> Messages:
         """Returns the messages that it has cost. `always`: it counts even if the stream has the same messages."""
         before = self.live
-        if not before.unreadable:
+        if before.exists and not before.unreadable:
             self._uncounted.update(self._causes)
         self._see(seen)
         gone = self.keep(before.messages | seen.messages) & before.messages - seen.messages
