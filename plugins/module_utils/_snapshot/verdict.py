@@ -521,7 +521,8 @@ class _Case:
             return True
         if self._known is Kind.PURGED and not (went.purged or went.cause or self._gained):
             return True  # they are back, or would have expired by now
-        if self._known is Kind.INCOMPLETE and now.first_ts > before.first_ts and self._evidence.restores:
+        lacks_start = now.first_ts > before.first_ts and not _pushes_out(before, now)
+        if self._known is Kind.INCOMPLETE and lacks_start and self._evidence.restores:
             return False
         if (left := self._left()) is None or not (end := self._evidence.overlap):
             return False if went.purged > self._new else None
@@ -642,13 +643,15 @@ def _retained(before: State, now: State | None, at_ns: int) -> int:
     # The header Nats-TTL can exempt a message from max_age. Nobody relies on that in memory.
     if all(0 < one.max_age <= at_ns - before.last_ts and (one.in_memory or not one.ttl) for one in rules):
         return 0
-    # A queue makes room again.
-    if now is None or now.traits.queue or not now.messages or now.first_ts <= before.last_ts:
-        return before.messages
-    return 0 if all(_is_full(now, one) for one in rules) else before.messages
+    return 0 if now and now.first_ts > before.last_ts and _pushes_out(before, now) else before.messages
+
+
+def _pushes_out(before: State, now: State) -> bool:
+    """Whether the stream is too full for any older message, in both configurations. A queue makes room again."""
+    rules = [one.traits.rules for one in (before, now) if one.traits.rules]
+    return bool(rules and now.messages) and not now.traits.queue and all(_is_full(now, one) for one in rules)
 
 
 def _is_full(stream: State, rules: Rules) -> bool:
-    """Whether the stream's messages would have pushed out any older one."""
     by_size = stream.first_seq > 1 and 0 < rules.max_bytes < stream.bytes + stream.bytes // stream.messages
     return rules.drops_old and (by_size or 0 < rules.max_msgs <= stream.messages)

@@ -581,6 +581,19 @@ def test_messages_in_the_empty_end_of_a_backup_are_no_rollback(make_server, tmp_
     assert (scene.night()["vanished"], scene.open_losses()) == ([], [])
 
 
+@pytest.mark.parametrize(("limit", "words"), [(20, []), (15, ["stream_incomplete"])])
+def test_a_merge_loses_nothing_that_the_limit_would_have_removed(make_server, tmp_path, limit, words):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    config = {"name": "S", "subjects": ["S.>"]}
+    scene.ask("STREAM.UPDATE.S", {**config, "max_msgs": 20})
+    scene.first = scene.night()["set"]
+    scene.play("lose_store new_key")
+    scene.ask("STREAM.UPDATE.S", {**config, "max_msgs": limit})
+    scene.merge()
+    assert [one["id"] for one in scene.findings()] == words
+    assert bool(scene.night()["vanished"]) == bool(words)
+
+
 def test_an_older_value_does_not_undo_the_purge_of_a_key(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
     scene.write([3])
