@@ -22,7 +22,7 @@ from .._base.times import format_ns, format_time, up_to_microsecond
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
 from .._nats.hops import is_far
-from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
+from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.compare import keeps_position
 from .._repository.checks.suspect import OVERWRITTEN, reported_loss
@@ -112,6 +112,7 @@ async def take_increment(
             consumers = source.consumers or ()
             state = state.replace(consumer_count=len(consumers))
         records = await with_given_up(js, head.info, [_record(c, head.info.config) for c in consumers], stage, worker)
+        await _require_readable_job(js, head.info, records, manifest)
         config = stored_config(head.info.config, config)
         moment = Moment(
             time_ns=_later(head, last),
@@ -172,6 +173,23 @@ async def take_increment(
         listed=head.listed,
         unproven=NO_CACHE if deleted is None and manifest.state.num_deleted and not previous.can_merge else "",
     )
+
+
+async def _require_readable_job(
+    js: JetStream, info: StreamInfo, records: t.Sequence[ConsumerRecord], before: Manifest
+) -> None:
+    """Raise TailError if a queue begins with a corrupt message that a consumer has skipped.
+
+    The chain has the intact message, but a restore would take it for acknowledged.
+    """
+    first = info.state.first_seq
+    is_passed = is_queue(info.config) and any(int(one.ack_floor["stream_seq"]) >= first for one in records)
+    if not (is_passed and info.state.messages) or (before.suspect and first in before.suspect.corrupt):
+        return
+    with contextlib.suppress(PermissionDeniedError):
+        is_absent = await js.message(info.name, first, payload=False) is None
+        if is_absent and (await js.stream_info(info.name)).state.first_seq == first:
+            raise TailError(info.name, f"the server cannot read message {first}.")
 
 
 def _require_storable(head: Head) -> None:

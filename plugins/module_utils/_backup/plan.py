@@ -260,7 +260,9 @@ async def _compared(
     purged = (purge_note(name, verdict),) if is_purged else ()
     unproven = verdict.kind is Kind.UNKNOWN or verdict.reverted
     source = dataclasses.replace(source, merged=verdict.merged, unproven=unproven, notes=(*source.notes, *purged))
-    source = source if verdict.is_loss else dataclasses.replace(source, hidden_by=verdict.hidden_by)
+    if not verdict.is_loss:
+        continued = not (verdict.replaced or verdict.is_broken)
+        source = dataclasses.replace(source, hidden_by=verdict.hidden_by, looks_continued=continued)
     if verdict.merged or verdict.is_certain:
         return source  # a merge has said which consumers get messages again
     if not info.state.messages or parse_ns(info.state.first_ts) > max(

@@ -45,7 +45,7 @@ class Source:
 
     `held`: the backup gets exactly these consumers and positions, however far they have come when it is taken.
     `merged`: a merge has rewritten the stream since its earlier backup. `unproven`: it may not continue that.
-    `hidden_by`: as in the verdict.
+    `hidden_by`: as in the verdict. `looks_continued`: that has seen no sign of a loss or a restore.
     """
 
     info: StreamInfo
@@ -56,6 +56,7 @@ class Source:
     merged: bool = False
     unproven: bool = False
     hidden_by: str = ""
+    looks_continued: bool = False
     #: See `fence_of`. `info` has the configuration without it.
     fence: str = ""
     #: The last recovery point of the earlier backup, if the stream is still as it was then.

@@ -143,6 +143,9 @@ async def _full(session: Session, plan: Full, options: BackupOptions, staging: S
             # Somebody deleted a consumer while the server was reading it.
             if ServerText.STORE_CLOSED not in exc.message or not left:
                 raise
+    if isinstance(plan.instead, Note) and plan.instead.cause == "stream_changed" and plan.source.looks_continued:
+        # Messages have returned, and can make up for purged ones in the counts that the verdict had.
+        result = dataclasses.replace(result, unproven="merge")
     if options.mode == "full":
         return dataclasses.replace(result, reason=str(plan.reason))
     suspicion = result.manifest.suspect if result.manifest else None

@@ -116,6 +116,20 @@ def test_a_merge_that_drops_a_corrupt_message_keeps_its_backup(make_server, tmp_
     assert not rounds.warned(grow_and_back_up(server, path), "stream_went_back")
 
 
+@pytest.mark.parametrize("version", [V1, V2])
+def test_a_worker_skips_a_corrupt_job_between_incremental_backups(make_server, tmp_path, version):
+    server, path = make_server(version=version), tmp_path / "APP"
+    fill(server, 50, retention="workqueue")
+    rounds.create_consumers(server, "ONE", ["worker"])
+    grow_and_back_up(server, path, mode="incremental")
+    assert len(rounds.take(server, "ONE", "worker", 6)) == 6
+    corrupt(server, 7)
+    good = grow_and_back_up(server, path, mode="incremental")["set"]
+    assert len(rounds.take(server, "ONE", "worker", 15)) == 15
+    assert suspicions(grow_and_back_up(server, path, mode="incremental"))
+    assert good in pruned(path)
+
+
 def in_own_block(make_server: MakeServer) -> Server:
     """Later blocks keep the last sequence after an index rebuild, so the loss does not look like a rollback."""
     server = make_server(version=V2)

@@ -90,6 +90,8 @@ def test_a_merge_between_two_purges(make_server, tmp_path, cache, case):
     done = bucket.back_up()
     bucket.assert_restores()
     assert case == "logged" or is_healed(done)
+    # The returned key makes up for the purged one in the counts.
+    assert rounds.of(done, "KV_B").get("unproven") or rounds.warned(done, "stream_purged")
 
 
 @SLOW
