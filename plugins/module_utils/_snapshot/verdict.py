@@ -220,6 +220,7 @@ class _Case:
         restores = evidence.restores
         self._new = now.last_seq - before.last_seq
         self._noted = now.traits.merged > before.traits.merged
+        self._oldest = now.first_ts if now.messages else now.last_ts
         self._survives = bool(now.messages) and 0 < now.first_ts <= before.end_ns
         self._same_end = self._new == 0 and now.last_ts == before.last_ts > 0
         self._gained, self._other_start = self._has_gained(), self._starts_differently()
@@ -243,16 +244,15 @@ class _Case:
         if reverted and self._lacks_end():
             # A merge also returns an old revision, if the later ones were purged or compacted.
             reused = None if self._is_merged() else True
-        oldest = now.first_ts if now.messages else now.last_ts
         # A new mirror fills with old messages.
-        has_history = 0 < oldest <= max(before.last_ts, before.seen_ns - CLOCKS_NS)
+        has_history = 0 < self._oldest <= max(before.last_ts, before.seen_ns - CLOCKS_NS)
         has_history = has_history and not (now.traits.mirror and self._is_new)
         if reused is not False or behind:
             kind = Kind.UNKNOWN if reused is None else Kind.ROLLED_BACK if has_history else Kind.RECREATED
             found = Verdict(kind, lost=self._lost_at_end(reused=reused is not False))
         else:
             found = self._of_unbroken(has_history=has_history)
-        is_stale = 0 < oldest <= before.last_ts and not now.traits.single and now.created <= before.created
+        is_stale = 0 < self._oldest <= before.last_ts and not now.traits.single and now.created <= before.created
         can_merge = found.kind in (Kind.PURGED, Kind.INCOMPLETE, Kind.UNKNOWN) and now.traits.mergeable
         is_own = self._noted or any(one.own for one in self._evidence.restores)
         return dataclasses.replace(
@@ -489,7 +489,9 @@ class _Case:
         if not (known or self._is_other):
             return self._of_same_stream()
         # No message is left to compare. A restore fits only if ordinary removal can have taken them all since.
-        is_evident = (bypassed or self._removal.purged > 0) and known is not Kind.UNKNOWN
+        # An earlier state that lacks messages from before its own time was rolled back. Another backup can continue it.
+        may_continue = not known and self._before.last_ts < self._oldest <= self._before.seen_ns
+        is_evident = ((bypassed and not may_continue) or self._removal.purged > 0) and known is not Kind.UNKNOWN
         return Verdict(Kind.RECREATED if is_evident else Kind.UNKNOWN, lost=self._retained)
 
     def _lacking(self, left: int | None) -> int:

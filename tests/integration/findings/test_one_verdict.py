@@ -507,6 +507,24 @@ def test_a_restore_of_a_later_backup_makes_no_doubt_certain(make_server, tmp_pat
     assert [one["id"] for one in scene.findings()] == ["loss_unproven"]
 
 
+@pytest.mark.parametrize(("name", "steps"), [("JOBS", "work hot_key"), ("KV_b", "overwrite_all")], ids=named)
+def test_undoing_a_rollback_is_no_certain_loss_of_what_the_old_disk_had(make_server, tmp_path, name, steps):
+    """The stream removed those messages by itself before the rollback. Its newest backup has them again."""
+    scene = Scene(make_server(), "directory", tmp_path).begin(name)
+    scene.play(steps)
+    scene.first, original = scene.night()["set"], scene.contents()
+    scene.old_disk()
+    rolled_back = scene.night()["set"]
+    scene.replace()
+    assert scene.contents() == original
+    for _night in range(2):
+        assert [(one["id"], one["backup"].split("/")[-2]) for one in scene.findings()] == [
+            ("loss_unproven", rolled_back)
+        ]
+        assert len(scene.open_losses()) == 1
+        assert [(one["set"], one["cause"]) for one in scene.night()["vanished"]] == [(rolled_back, "unknown")]
+
+
 def test_a_partial_merge_counts_the_messages_that_are_still_missing(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("S")
     scene.play("lose_store hot_key")
