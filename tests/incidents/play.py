@@ -10,6 +10,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import nats.errors
+
 from lifetime.truth import rfc3339
 from servers.server import Server
 
@@ -56,7 +58,15 @@ class Play:
                 self._look(tool)
 
     def _traffic(self, name: str, **options: Any) -> None:
-        purged = self.world.traffic(name, **options)
+        try:
+            purged = self.world.traffic(name, **options)
+        except nats.errors.TimeoutError:
+            if not self.world.damaged:
+                raise
+            # A server can loop forever over a corrupt message that it has to remove, and then does not even stop.
+            self.world.kill()
+            self._truth.incident("flip_bit", self.world.read())
+            purged = []
         self._truth.traffic(self.world.read(), purged)
 
     def _incident(self, name: str, writes: int = 0, hot: bool = False) -> None:
