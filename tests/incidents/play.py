@@ -67,7 +67,10 @@ class Play:
             self.world.kill()
             self._truth.incident("flip_bit", self.world.read())
             purged = []
-        self._truth.traffic(self.world.read(), purged)
+        seen = self.world.read()
+        if self.world.damaged and self._truth.live.exists and not seen.exists:
+            self._truth.incident("flip_bit", seen)
+        self._truth.traffic(seen, purged)
 
     def _incident(self, name: str, writes: int = 0, hot: bool = False) -> None:
         existed = self._truth.live.exists

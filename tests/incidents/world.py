@@ -68,7 +68,15 @@ class World:
         for node in nodes:
             node.kill() if killed else node.stop()
         yield
-        self.endpoint.start(wait=healthy)
+        try:
+            self.endpoint.start(wait=healthy)
+        except ServerError:
+            if not (self.damaged and "Error recreating stream" in nodes[0].log()):
+                raise
+            # It cannot load a stream whose limit has to remove a corrupt message. The operator gives the files up.
+            nodes[0].stop()
+            shutil.rmtree(self._directory())
+            self.endpoint.start()
         if healthy:
             self.traffic("declare_bystander")
         else:

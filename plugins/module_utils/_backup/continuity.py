@@ -44,6 +44,13 @@ def served_backup(js: JetStream, backup: Manifest) -> bool:
     return not (js.clustered or js.linked) and bool(own) and backup.server.get("server_id") == own
 
 
+def _has_restarted(js: JetStream, before: State) -> bool:
+    """Whether the server process of a backup has ended. In a cluster, only a user who may ping the servers can tell."""
+    found = js.servers.found.values()
+    running = {js.connection.info.get("server_id"), *(one.id for one in found)}
+    return bool(before.server_id and (found or not (js.clustered or js.linked))) and before.server_id not in running
+
+
 async def judge_live(
     session: Session,
     backup: Manifest,
@@ -68,7 +75,8 @@ async def judge_live(
     if consumers is not None:
         state = dataclasses.replace(state, durables={one.name: Durable.of(vars(one)) for one in consumers})
     restores = restores_since(before, merge_log.backup_id(backup), logged_merges(session, state, records))
-    evidence = Evidence(state.read_ns, restores, known, kept_running=served_backup(session.js, backup))
+    kept_running, restarted = served_backup(session.js, backup), _has_restarted(session.js, before)
+    evidence = Evidence(state.read_ns, restores, known, kept_running=kept_running, restarted=restarted)
     verdict = judge(before, state, evidence)
     has_signs = verdict.replaced or (is_urgent(verdict, evidence) if for_purges else verdict.protects)
     stored = Stored.at(before, path) if path else None
@@ -142,7 +150,10 @@ async def _with_keys(js: JetStream, stored: Stored, now: State, evidence: Eviden
         subjects.update(hash(one.encode("utf-8", "surrogateescape")) for one in page)
     # Keys expire while they are listed.
     at_ns = time_ns((await js.stream_info(now.stream)).server_now())
-    return evidence._replace(keys=await in_thread(lambda _stop: stored.keys(now, subjects, at_ns)))
+    keys = await in_thread(lambda _stop: stored.keys(now, subjects, at_ns))
+    if keys and keys.vanished and not js.servers.found:
+        await js.survey()  # a cluster check logs in without it
+    return evidence._replace(keys=keys, restarted=_has_restarted(js, stored.state))
 
 
 async def _with_absent(js: JetStream, stored: Stored, evidence: Evidence, *, anywhere: bool) -> Evidence:

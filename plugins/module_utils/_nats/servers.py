@@ -38,11 +38,12 @@ _LONGEST = 30.0
 
 @dataclasses.dataclass(frozen=True)
 class Server:
-    """A live server with JetStream. Its tags are in lower case."""
+    """A live server with JetStream. Its tags are in lower case. It gets a new `id` at each start."""
 
     cluster: str
     tags: frozenset[str]
     version: Version = (0, 0, 0)
+    id: str = ""
 
     def fits(self, placement: Json) -> bool:
         """Whether the placement allows this server. Free space does not count."""
@@ -106,7 +107,8 @@ def _server_in(response: bytes, domain: str | None) -> dict[str, Server]:
     tags = about.get("tags") if isinstance(about.get("tags"), list) else []
     lower = frozenset(str(tag).lower() for tag in tags or ())
     key = about.get("domain", "") if domain is None else about.get("name")
-    return {str(key): Server(str(about.get("cluster") or ""), lower, parse_version(str(about.get("ver"))))}
+    version = parse_version(str(about.get("ver")))
+    return {str(key): Server(str(about.get("cluster") or ""), lower, version, str(about.get("id") or ""))}
 
 
 class Survey:
@@ -186,6 +188,11 @@ class Survey:
             versions, certain = seen or self._assumed.versions, bool(seen) or self._assumed.certain
             self._lines[key] = Line.spanning([*versions, *self._proven], certain=certain)
         return self._lines[key]
+
+    def leader_id(self, info: StreamInfo) -> str:
+        """The ID of a stream's leader; empty if that server has not responded."""
+        leader = self.found.get(_leader_of(info))
+        return leader.id if leader else ""
 
     def line_of(self, info: StreamInfo) -> Line:
         """The version of a stream's leader. If that is unknown, what all servers accept."""

@@ -109,6 +109,8 @@ class State:
     read_ns: int = dataclasses.field(default=0, compare=False)
     #: The server's `max_payload`.
     max_payload: int = dataclasses.field(default=0, compare=False)
+    #: In a backup: the ID of the stream's leader, or else of the connected server.
+    server_id: str = dataclasses.field(default="", compare=False)
 
     @property
     def key(self) -> Key:

@@ -96,11 +96,13 @@ class Absent(t.NamedTuple):
 class Keys(t.NamedTuple):
     """Keys of a bucket's backup that have no revision any more, not even a delete marker.
 
-    `vanished` had a value that has not expired. `obsolete` are the others, such as the chunks of objects.
+    `vanished` had a value that has not expired, the oldest one from `first_ns`. `obsolete` are the others, such as the
+    chunks of objects.
     """
 
     vanished: int
     obsolete: int
+    first_ns: int = 0
 
 
 class Restore(t.NamedTuple):
@@ -126,6 +128,7 @@ class Evidence(t.NamedTuple):
     `known`: the loss that an earlier comparison found. It stays until there is proof that the messages are back.
     `released`: a backup run has seen that proof. `earlier`: states up to the earlier one, the oldest first.
     `kept_running`: the stream's only server has not restarted since, so it has lost no disk.
+    `restarted`: its server has, so it may have. Neither is true if that is unknown.
     `corrupt`: how many messages the earlier state counts, and its backup lacks.
     """
 
@@ -138,6 +141,7 @@ class Evidence(t.NamedTuple):
     keys: Keys | None = None
     earlier: t.Sequence[State] = ()
     kept_running: bool = False
+    restarted: bool = False
     corrupt: int = 0
 
 
@@ -578,9 +582,15 @@ class _Case:
             return Verdict(Kind.CONTINUED, removal=went, hidden_by=hidden_by)
         # A stream that came back empty keeps its creation time, and overwrites can hide its new first messages.
         overwritten = not self._survives and now.messages and now.first_seq > before.last_seq + 1
-        emptied = overwritten and went.cause in ("overwrites", "ttl") and not self._evidence.kept_running
-        may_mask = lost and (emptied or objects or self._is_unlogged) and not (self._is_logged or self._evidence.known)
+        emptied = overwritten and not self._evidence.kept_running
+        covered = lost and went.cause in ("overwrites", "ttl") and (emptied or self._may_be_rolled_back())
+        may_mask = lost and (covered or objects or self._is_unlogged) and not (self._is_logged or self._evidence.known)
         return Verdict(Kind.PURGED, lost=lost, may_mask_loss=bool(may_mask), removal=went, hidden_by=hidden_by)
+
+    def _may_be_rolled_back(self) -> bool:
+        """Whether the server can have started with a lost or older disk, and has passed the old sequences since."""
+        is_possible = self._evidence.restarted and self._new > 0 and not self._is_logged
+        return is_possible and (not self._survives or self._lacks_end())
 
     def _vanished_objects(self) -> int:
         """After a possible loss of the disk or a partial restore. A deleted or replaced object keeps its metadata."""
@@ -617,7 +627,8 @@ class _Case:
         """How many keys were purged, and what may hide more.
 
         Compaction also removes keys without a trace. But it only takes deleted ones, and each deletion since the
-        earlier state has left a gap where its marker was.
+        earlier state has left a gap where its marker was. The overwrites after a rollback leave such gaps too, but a
+        rollback takes no key that is older than a surviving message.
         """
         before, went, keys = self._before, self._removal, self._keys()
         if keys is None:
@@ -629,7 +640,9 @@ class _Case:
             return 0, "overwrites" if has_history and went.messages else ""
         counts = self._counts() if self._new else None
         is_wiped = not self._survives and 2 * vanished >= before.subjects - keys.obsolete
-        is_lost = is_wiped or self._is_unlogged or vanished > (counts.gaps if counts else self._new)
+        end = self._evidence.overlap
+        is_cut = self._may_be_rolled_back() and (not self._survives or (end and end.last_ns < keys.first_ns))
+        is_lost = is_wiped or is_cut or self._is_unlogged or vanished > (counts.gaps if counts else self._new)
         return (vanished, "") if is_lost else (0, "overwrites")
 
 

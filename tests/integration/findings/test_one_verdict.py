@@ -98,6 +98,10 @@ class Scene(Repository):
         shutil.copytree(self.home / "old disk", self.server.store)
         self.server.start()
 
+    def restart(self):
+        self.server.stop()
+        self.server.start()
+
     def hot_key(self, count=50):
         self.publish(self.name, count, "hot")
 
@@ -107,6 +111,10 @@ class Scene(Repository):
     def compact(self, keys=range(5)):
         for key in keys:
             self.purge(filter=f"{self.name}.{key}")
+
+    def compact_last_keys(self):
+        self.delete_keys(range(15, 20))
+        self.compact(range(15, 20))
 
     def work(self, count=20):
         assert len(rounds.take(self.server, "JOBS", "worker", count)) == count
@@ -163,6 +171,8 @@ INCIDENTS = [
     ("KV_b", "lose_store hot_key", "stream_recreated", True),
     ("KV_b", "empty_disk hot_key", "stream_purged", True),
     ("S", "old_disk hot_key", "stream_recreated", True),
+    ("KV_b", "old_disk hot_key", "stream_purged", True),
+    ("KV_h", "old_disk hot_key", "stream_purged", True),
     ("JOBS", "lose_store new_jobs_done", "loss_unproven", True),
     ("JOBS", "delete night part", "stream_incomplete", True),
     ("JOBS", "delete night part unlogged", "loss_unproven", True),
@@ -180,6 +190,10 @@ ROUTINES = [
     ("KV_b", "delete_keys"),
     ("KV_b", "delete_keys compact"),
     ("KV_b", "delete_keys night compact"),
+    ("KV_b", "restart delete_keys compact"),
+    ("KV_b", "compact_last_keys"),
+    ("KV_b", "delete restart bring_back compact_last_keys"),
+    ("KV_b", "restart overwrite_all"),
     ("KV_h", "delete_keys night compact hot_key"),
     ("KV_b", "overwrite_all"),
     ("JOBS", "work new_jobs_done"),
@@ -285,6 +299,32 @@ def test_an_encrypted_store_gets_the_same_verdicts(make_server, tmp_path, steps,
     assert [one["id"] for one in scene.findings()] == words
     scene.night()
     assert ([one["id"] for one in scene.findings()], len(scene.open_losses())) == (words, len(words))
+
+
+@pytest.mark.parametrize("is_lost", [True, False])
+def test_one_key_is_missing_after_a_cluster_node_has_lost_its_disk(make_cluster, tmp_path, is_lost):
+    """Only the restart of the stream's server tells that from compaction. The runs connect to another server."""
+    cluster = make_cluster()
+    scene = Scene(cluster, "directory", tmp_path)
+    scene.name, scene.mode = "KV_b", "full"
+    scene.declare()
+    scene.write(range(20))
+    holder = cluster.stream_leader("KV_b")
+    scene.server, other = (one for one in cluster.running if one is not holder)
+    scene.first = scene.night()["set"]
+    if is_lost:
+        holder.kill()
+        holder.wipe()
+    else:
+        scene.delete_keys([19])
+        scene.compact([19])
+        other.stop()
+    cluster.start().settle()
+    scene.write([*range(19)] * 3)
+    for _night in range(2):
+        assert [one["id"] for one in scene.findings()] == ["stream_purged"] * is_lost
+        scene.night()
+        assert (len(scene.open_losses()), scene.keeps_first()) == (is_lost, is_lost)
 
 
 def test_a_restore_accepts_no_later_purge(make_server, tmp_path):

@@ -119,6 +119,7 @@ def state_of(one: Manifest | StreamInfo, account: str = "") -> State:
         seen_ns=one.recovery_ns,
         read_ns=max(one.recovery_ns, time_ns(one.finished_at)),
         max_payload=one.max_payload,
+        server_id=str(one.server.get("leader_id") or one.server.get("server_id") or ""),
     )
 
 

@@ -31,7 +31,7 @@ Files = t.Callable[[], t.ContextManager[str]]
 FindOverlap = t.Callable[[State], t.Optional[Overlap]]
 # Bytes of a backup that is worth reading: in any case, and if the counts suggest a loss.
 _SMALL, _LARGE = 2 << 20, 2 << 30
-# Each key takes about 60 bytes of memory.
+# Each key takes about 100 bytes of memory.
 _MOST_KEYS = 2_000_000
 # Each subject of so many messages costs a request.
 _MOST_ABSENT = 500
@@ -130,7 +130,7 @@ class Stored(t.NamedTuple):
     def keys(self, now: State, subjects: t.Container[int], at_ns: int) -> Keys | None:
         """Its keys that a later state lacks. `subjects`: the hashes of that state's subjects."""
         rules = [one.traits.rules for one in (self.state, now) if one.traits.rules]
-        has_value, objects = dict[int, bool](), any(one.objects for one in rules)
+        written, objects = dict[int, int](), any(one.objects for one in rules)
         with contextlib.suppress(*_UNREADABLE):
             for batch in self._batches():
                 absent = batch.where(hash(one) not in subjects for one in batch.subjects)
@@ -140,8 +140,9 @@ class Stored(t.NamedTuple):
                     # A client purges the old metadata of an object that it renames, and keeps the chunks.
                     chunks = chunks_of(one.subject, one.payload).encode(errors="replace") if objects else b""
                     is_renamed = hash(chunks) in subjects
-                    has_value[hash(subject)] = not (is_gone or is_chunk or is_renamed)
-            return Keys(vanished := sum(has_value.values()), len(has_value) - vanished)
+                    written[hash(subject)] = 0 if is_gone or is_chunk or is_renamed else one.time_ns
+            values = list(filter(None, written.values()))
+            return Keys(len(values), len(written) - len(values), min(values, default=0))
         return None
 
     def absent_from(self, held: Ranges, at_ns: int) -> Gone | None:
