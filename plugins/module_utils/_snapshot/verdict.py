@@ -544,7 +544,10 @@ class _Case:
             keys, rules = self._keys(), t.cast("Rules", now.traits.rules)
             # Without a history, a key that has neither vanished nor reverted has its value or a later one.
             has_all = end.last_ns == before.last_ts or (rules.max_msgs_per_subject == 1 and self._evidence.absent)
-            return False if keys and keys.vanished else bool(keys and has_all) or None
+            if keys and keys.vanished:
+                # The stream can have been absent only because its server had not loaded it.
+                return None if not self._replaced and self._may_be_compacted(keys.vanished) else False
+            return bool(keys and has_all) or None
         if end.last_ns != before.last_ts:
             return None if went.cause else False
         if now.traits.queue:
@@ -626,9 +629,8 @@ class _Case:
     def _purged_keys(self) -> tuple[int, str]:
         """How many keys were purged, and what may hide more.
 
-        Compaction also removes keys without a trace. But it only takes deleted ones, and each deletion since the
-        earlier state has left a gap where its marker was. The overwrites after a rollback leave such gaps too, but a
-        rollback takes no key that is older than a surviving message.
+        After a rollback, overwrites leave the same gaps as compaction. But a rollback takes no key that is older than a
+        surviving message.
         """
         before, went, keys = self._before, self._removal, self._keys()
         if keys is None:
@@ -638,12 +640,17 @@ class _Case:
         if not vanished:
             has_history = t.cast("Rules", self._now.traits.rules).max_msgs_per_subject > 1
             return 0, "overwrites" if has_history and went.messages else ""
-        counts = self._counts() if self._new else None
+        is_purged = not self._may_be_compacted(vanished)
         is_wiped = not self._survives and 2 * vanished >= before.subjects - keys.obsolete
         end = self._evidence.overlap
         is_cut = self._may_be_rolled_back() and (not self._survives or (end and end.last_ns < keys.first_ns))
-        is_lost = is_wiped or is_cut or self._is_unlogged or vanished > (counts.gaps if counts else self._new)
+        is_lost = is_purged or is_wiped or is_cut or self._is_unlogged
         return (vanished, "") if is_lost else (0, "overwrites")
+
+    def _may_be_compacted(self, keys: int) -> bool:
+        """Compaction only takes deleted keys. Each deletion since the earlier state has left a gap for its marker."""
+        counts = self._counts() if self._new else None
+        return keys <= (counts.gaps if counts else self._new)
 
 
 def _retained(before: State, now: State | None, at_ns: int) -> int:

@@ -537,6 +537,20 @@ def test_a_key_keeps_its_latest_value_if_that_has_the_lower_sequence(make_server
     assert latest in scene.contents()
 
 
+def test_compaction_after_a_stream_was_not_loaded_is_no_certain_loss(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
+    directory = next(scene.server.store.glob("jetstream/*/streams/KV_b"))
+    for old, new in ((directory, tmp_path / "aside"), (tmp_path / "aside", directory)):
+        scene.night()
+        scene.server.stop()
+        old.rename(new)
+        scene.server.start()
+    scene.play("delete_keys compact")
+    for _night in range(2):
+        assert [one["id"] for one in scene.findings()] == ["loss_unproven"]
+        assert [(one["set"], one["cause"]) for one in scene.night()["vanished"]] == [(scene.first, "unknown")]
+
+
 def test_a_restore_of_a_later_backup_makes_no_doubt_certain(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("JOBS")
     scene.play("lose_store new_key merge unlogged work")
