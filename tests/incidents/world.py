@@ -25,6 +25,9 @@ from .application import Application, call, read
 from .draws import Case
 from .truth import Seen
 
+# Only the delete marker of a key has no payload.
+_MARKER = hashlib.sha256(b"").hexdigest()
+
 #: After these, the stream is another one even if it has the same messages.
 RESETS = ("delete_stream", "empty_meta_file", "replace")
 
@@ -110,7 +113,9 @@ class World:
         self._ask("PURGE")
 
     def purge_subject(self) -> None:
-        if subjects := sorted({one.subject for one in self.seen.messages}):
+        """Not that of a deleted key. `Application.compact` makes that very request, as ordinary traffic."""
+        last = {one.subject: one.sha256 for one in sorted(self.seen.messages)}
+        if subjects := sorted(one for one in last if last[one] != _MARKER):
             self._ask("PURGE", {"filter": self._rng.choice(subjects)})
 
     def purge_oldest(self) -> None:
