@@ -158,6 +158,26 @@ def test_an_accepted_purge_does_not_cover_the_next_one(server, books, backs_up):
     assert (contents(server), operator.findings("stream_purged")) == (old, [])
 
 
+def test_compaction_does_not_reopen_an_accepted_purge(server, books):
+    rounds.create_stream(server, "KV_b", subjects=["$KV.b.>"], max_msgs_per_subject=1)
+    for key in "abcdef":
+        rounds.publish(server, f"$KV.b.{key}", b"value")
+    books.run("backup")
+    oracle.ask(server, "STREAM.PURGE.KV_b")
+    rounds.publish(server, "$KV.b.new", b"value")
+    for key in "ab":
+        rounds.publish(server, f"$KV.b.{key}", b"", headers={"KV-Operation": "DEL"})
+    books.run("backup")
+    operator = Operator(books)
+    (finding,) = operator.findings("stream_purged")
+    operator.run(commands(finding["remedy"])[-1])
+    for key in "ab":
+        oracle.ask(server, "STREAM.PURGE.KV_b", {"filter": f"$KV.b.{key}"})
+    assert operator.findings("stream_purged") == []
+    oracle.ask(server, "STREAM.PURGE.KV_b")
+    assert len(operator.findings("stream_purged")) == 1
+
+
 def test_merged_messages_can_be_purged_again_before_their_next_backup(server, books):
     create(server, "S", b"old", 9)
     books.run("backup")

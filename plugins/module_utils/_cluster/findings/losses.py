@@ -332,12 +332,11 @@ def _possible_losses(
     """The warnings about one stream, each with the backup that has the messages."""
     chosen = [one for one in unaccepted if one.earlier.path]
     if unaccepted and not chosen:
-        if backups := [one for one in losses if one.earlier.path]:
+        # The picture has no messages that would tell a purge from compaction. A stream's newest backup has.
+        chosen = [one for one in unaccepted if Question.KEYS not in one.verdict.wants]
+        if backups := [one for one in losses if one.earlier.path and (chosen or not one.earlier.recovery_point)]:
             # The picture shows a further loss after an accepted one.
             chosen = [max(backups, key=lambda one: one.earlier.taken)]
-        else:
-            # It has no messages that would tell a purge from compaction.
-            chosen = [one for one in unaccepted if Question.KEYS not in one.verdict.wants]
     largest = sorted(chosen, key=lambda one: (-one.verdict.lost, -one.earlier.taken))[:_MOST_PER_STREAM]
     largest.sort(key=lambda one: -one.earlier.taken)
     return [_possible_loss(now, one, _holder(one, older), accounts) for one in largest]
