@@ -48,7 +48,7 @@ options:
       - V(ACCOUNT > STREAM @ SEQUENCE @ 2026-11-22T10:15:00Z) applies only to backups and saved cluster states from
         before that time.
       - V(ACCOUNT > STREAM @ purges) accepts only purges and deleted messages. It can also have a time.
-      - V(ACCOUNT > STREAM @ purges 12 @ 2026-11-22T10:15:00Z) does not accept a further purge before the next backup.
+      - V(ACCOUNT > STREAM @ purges 12 @ 2026-11-22T10:15:00Z) does not accept a further loss of the same backup.
         The number is the count in RV(purges) at that time.
       - Any other stream in O(backups) or O(last_picture) causes a critical finding if it is missing (V(stream_lost)),
         was recreated (V(stream_recreated)), or ends at a lower sequence (V(stream_behind)).
@@ -199,8 +199,9 @@ unproven:
   version_added: 1.4.0
 purges:
   description:
-    - The streams that have lost backed-up messages to a purge since their newest backup, also if O(given_up) accepts it.
-    - Each has C(account), C(stream) and C(count), the number of purged messages or keys.
+    - The streams that lack messages of their newest backup, also if O(given_up) accepts that.
+    - Each has C(account), C(stream) and C(count), the number of purged messages or keys. For any other loss, it counts all
+      messages of the backup.
   returned: success
   type: list
   elements: dict

@@ -327,6 +327,32 @@ def test_one_key_is_missing_after_a_cluster_node_has_lost_its_disk(make_cluster,
         assert (len(scene.open_losses()), scene.keeps_first()) == (is_lost, is_lost)
 
 
+@pytest.mark.parametrize("is_later", [True, False], ids=["before the loss", "after the loss"])
+@pytest.mark.parametrize(
+    ("name", "steps", "word"),
+    [
+        ("KV_b", "empty_disk hot_key", "stream_purged"),
+        ("JOBS", "lose_store new_jobs_done", "loss_unproven"),
+        ("JOBS", "delete part", "stream_incomplete"),
+    ],
+    ids=named,
+)
+def test_an_acceptance_covers_no_later_loss_of_the_same_backup(make_server, tmp_path, name, steps, word, is_later):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name)
+
+    def accept():
+        """The entry that assess stores."""
+        count = sum(one["count"] for one in scene.check()["purges"])
+        return [f"APP > {name} @ purges {count} @ {scene.ask(f'STREAM.INFO.{name}', None)['ts']}"]
+
+    earlier = accept()
+    scene.play(steps)
+    given_up = earlier if is_later else accept()
+    for _night in range(2):
+        assert [one["id"] for one in scene.findings(given_up=given_up)] == [word] * is_later
+        scene.night()
+
+
 def test_a_restore_accepts_no_later_purge(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("S")
     scene.play("delete bring_back purge")

@@ -87,7 +87,7 @@ class Accepted:
     """A loss that a person has confirmed: of all of the stream, of what came after `last_seq`, or its `purges`.
 
     `until`: the time of the confirmation. It does not cover messages that a later backup or picture has.
-    `extent`: that of the purges since the newest backup at that time.
+    `extent`: that of the loss since the newest backup at that time.
     `in_set`: a backup run has noted it, so the timeline knows it. It does not cover the backup in `spared`.
     """
 
@@ -116,7 +116,7 @@ class _Named(t.NamedTuple):
 class Losses(t.NamedTuple):
     """`unproven`: the streams that can have lost messages which no finding names, each with the cause.
 
-    `purged`: the extent of the purges since each stream's newest backup, accepted or not.
+    `purged`: the extent of the loss since each stream's newest backup, accepted or not.
     """
 
     findings: list[Finding]
@@ -162,7 +162,7 @@ def find_losses(
         judged = [_Loss(one, judge(one.state, now, one.evidence._replace(at_ns=at_ns))) for one in earlier]
         relevant = [one for one in judged if not _is_outdated(one, now, earlier)]
         losses = [one for one in relevant if one.verdict.is_loss or one.earlier.is_rough]
-        if extent := max((_purged_since(one, math.inf) for one in losses), default=0):
+        if extent := max((_extent_since(one, math.inf) for one in losses), default=0):
             purged[key] = extent
         entries = confirmed.get(key, ())
         unaccepted = [loss for loss in losses if not _is_accepted(loss, now, entries)]
@@ -196,16 +196,18 @@ def _doubt(compared: _Loss, now: State | None, entries: t.Sequence[Accepted]) ->
         return _RESTORED
     if verdict.is_loss:
         # The count of an accepted purge falls if its keys are written again, or by ordinary removal.
-        return verdict.removal.cause if _purged_since(compared, math.inf) else ""
+        return verdict.removal.cause if verdict.kind is Kind.PURGED and _extent_since(compared, math.inf) else ""
     return verdict.hidden_by or (NOT_COMPARED if verdict.wants - NEED_BACKUP else "")
 
 
-def _purged_since(loss: _Loss, time: float) -> int:
-    """The extent of the purges after a backup, if they can have happened after that time."""
-    earlier = loss.earlier
-    if earlier.recovery_point:
-        return earlier.extent if earlier.lost_by > time else 0
-    return loss.verdict.extent if earlier.path and not earlier.protected and loss.verdict.kind is Kind.PURGED else 0
+def _extent_since(loss: _Loss, time: float) -> int:
+    """The extent of a backup's loss, if it can be later than the time. Only a purge counts less than all messages."""
+    earlier, verdict = loss
+    if not earlier.path or ((earlier.recovery_point or earlier.protected) and earlier.lost_by <= time):
+        return 0
+    if earlier.recovery_point and (earlier.extent or verdict.kind is Kind.PURGED):
+        return earlier.extent
+    return verdict.extent if verdict.kind is Kind.PURGED else verdict.retained
 
 
 def _is_certain(loss: _Loss, now: State | None) -> bool:
@@ -303,7 +305,7 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None, *, is_named: bo
     source, verdict = loss
     if confirmed.until is not None and source.taken > confirmed.until:
         return False
-    if confirmed.extent is not None and _purged_since(loss, confirmed.until or 0) > confirmed.extent:
+    if confirmed.extent is not None and _extent_since(loss, confirmed.until or 0) > confirmed.extent:
         return False
     if confirmed.purges:
         # A stored entry has a time, and stands for all that was not certain when a person accepted the stream's loss.
