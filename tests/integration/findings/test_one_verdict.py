@@ -67,6 +67,11 @@ class Scene(Repository):
         """The entry that the report of a restore adds."""
         return [f"APP > {self.name} @ {last_seq} @ {self.ask(f'STREAM.INFO.{self.name}', None)['ts']}"]
 
+    def accepted_by_assess(self):
+        """The entry that it stores for all that is not a certain loss."""
+        count = sum(one["count"] for one in self.check()["purges"])
+        return [f"APP > {self.name} @ purges {count} @ {self.ask(f'STREAM.INFO.{self.name}', None)['ts']}"]
+
     def open_losses(self):
         return [one for one in self.events(self.name) if one["loss"] == "open"]
 
@@ -339,17 +344,23 @@ def test_one_key_is_missing_after_a_cluster_node_has_lost_its_disk(make_cluster,
 )
 def test_an_acceptance_covers_no_later_loss_of_the_same_backup(make_server, tmp_path, name, steps, word, is_later):
     scene = Scene(make_server(), "directory", tmp_path).begin(name)
-
-    def accept():
-        """The entry that assess stores."""
-        count = sum(one["count"] for one in scene.check()["purges"])
-        return [f"APP > {name} @ purges {count} @ {scene.ask(f'STREAM.INFO.{name}', None)['ts']}"]
-
-    earlier = accept()
+    earlier = scene.accepted_by_assess()
     scene.play(steps)
-    given_up = earlier if is_later else accept()
+    given_up = earlier if is_later else scene.accepted_by_assess()
     for _night in range(2):
         assert [one["id"] for one in scene.findings(given_up=given_up)] == [word] * is_later
+        scene.night()
+
+
+def test_an_acceptance_covers_no_second_loss_of_a_stream_with_a_protected_set(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("JOBS")
+    scene.play("delete part unlogged")
+    second = scene.night()["set"]
+    given_up = scene.accepted_by_assess()
+    assert scene.findings(given_up=given_up) == []
+    scene.play("lose_store new_jobs_done")
+    for _night in range(2):
+        assert [one["backup"].split("/")[-2] for one in scene.findings(given_up=given_up)] == [second]
         scene.night()
 
 

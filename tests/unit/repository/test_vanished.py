@@ -65,11 +65,19 @@ def test_the_file_keeps_the_notes(tmp_path: Path) -> None:
             load(place)
 
 
+@pytest.fixture
+def clock(monkeypatch):
+    at = "2026-11-22T02:10:00.000000Z"
+    monkeypatch.setattr(f"{vanished_streams.__module__}.now", lambda: at)
+    return at
+
+
 @pytest.mark.parametrize(("digest", "others"), [("d", ()), ("newer", (TWO,))])
-def test_a_second_loss_keeps_a_second_set(digest: str, others: tuple[str, ...]) -> None:
+def test_a_second_loss_keeps_a_second_set(digest: str, others: tuple[str, ...], clock: str) -> None:
     first = a_set(ONE, {"A": Member("current", "d")})
     second = a_set(TWO, {"A": Member("current", digest)}, {"A": Vanished(ONE, AT, exists=True)})
-    assert vanished_streams([first, second], second, (), (), {}) == {"A": Vanished(ONE, AT, others=others)}
+    expected = Vanished(ONE, AT, others=others, again=clock if others else "")
+    assert vanished_streams([first, second], second, (), (), {}) == {"A": expected}
 
 
 def test_a_stream_that_has_its_messages_again_is_no_loss() -> None:
@@ -102,12 +110,22 @@ def test_a_purge_protects_no_set_for_good(days, cause, is_kept):
     assert vanished_streams(sets[:1], sets[0], {"A"}, (), {("A", ONE): PURGE}) == {}
 
 
+def test_a_second_purge_protects_its_set_for_the_whole_time(tmp_path):
+    first, second = (format_time(time.time_ns() - days * 86400 * 10**9) for days in (31, 2))
+    gone = Vanished(ONE, first, exists=True, others=(TWO,), cause="purged", again=second)
+    store(str(tmp_path / "set"), SetFile("APP", AT, True, {}, vanished={"A": gone}))
+    sets = [a_set(ONE, {}), a_set(TWO, {}), a_set("20261122T020000Z", {}, load(str(tmp_path / "set")).vanished)]
+    assert vanished_streams(sets, sets[2], {"A"}, (), {("A", ONE): PURGE, ("A", TWO): PURGE}) == {"A": gone}
+    left = Vanished(TWO, second, exists=True, cause="purged")
+    assert vanished_streams(sets, sets[2], {"A"}, (), {("A", ONE): BACK, ("A", TWO): PURGE}) == {"A": left}
+
+
 @pytest.mark.parametrize(("cause", "after"), [("", ""), ("unknown", "unknown"), ("purged", "unreadable")])
-def test_a_set_with_intact_messages_joins_an_open_loss(cause, after):
+def test_a_set_with_intact_messages_joins_an_open_loss(cause, after, clock):
     three = "20261122T020000Z"
     sets = [a_set(ONE, {}), a_set(TWO, {}), a_set(three, {}, {"A": Vanished(TWO, AT, exists=True, cause=cause)})]
     found = vanished_streams(sets, sets[2], {"A"}, (), {("A", ONE): PURGE}, {"A": [ONE]})
-    assert found == {"A": Vanished(TWO, AT, exists=True, others=(ONE,), cause=after)}
+    assert found == {"A": Vanished(TWO, AT, exists=True, others=(ONE,), cause=after, again=clock)}
 
 
 def test_an_accepted_loss_moves_to_the_older_sets_with_the_stream():

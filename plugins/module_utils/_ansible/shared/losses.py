@@ -197,9 +197,10 @@ class Comparison:
                 until = parse_ns(gone.given_up) / 1e9
                 self._accepted.append(Accepted(account, stream, until=until, in_set=True, spared=spared))
                 continue
-            for backup in filter(None, (history.lost(name, stream) for name in gone.sets)):
-                evidence, since = Evidence(known=known_kind(gone)), parse_ns(gone.since) / 1e9
-                self._add(backup.renamed(self._accounts), evidence=evidence, lost_by=since)
+            for name in gone.sets:
+                if backup := history.lost(name, stream):
+                    since = parse_ns(gone.since if name == gone.set else gone.latest) / 1e9
+                    self._add(backup.renamed(self._accounts), evidence=Evidence(known=known_kind(gone)), lost_by=since)
 
     def _add_timeline(self, history: History) -> None:
         """Add the recovery point before each open loss. A saved cluster state spares the sets that its run has seen."""

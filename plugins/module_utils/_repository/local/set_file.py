@@ -31,7 +31,7 @@ _NUMBERED = record({"set": both(whole, one_of(FORMAT))})
 NOT_BACKED_UP = "not backed up"
 #: The same for why a continuous backup carries a backup over. They begin the reason.
 GONE, WENT_BACK = "the stream no longer exists", "the stream was rolled back or recreated"
-#: The causes of `Vanished`. They are stored beside the entries, in which earlier releases reject other fields.
+#: The causes of `Vanished`. They and `again` are stored beside the entries, where earlier releases reject other fields.
 UNKNOWN, PURGED, UNREADABLE = "unknown", "purged", "unreadable"
 _FATES = {GONE: GONE, WENT_BACK: WENT_BACK, "it is gone": GONE, "it went back": WENT_BACK}
 
@@ -69,7 +69,8 @@ class Vanished:
     `set`: the last set with them; `since`: when a run first noticed it; `given_up`: when a person confirmed the
     loss, empty until then. `exists`: the account has a stream of that name. `others`: sets with messages that this
     stream lost after `since`, or that were restored since `set`. `cause`: empty for a certain loss, `UNKNOWN` or
-    `PURGED` if it only may be one. `UNREADABLE`: the server has dropped corrupt messages.
+    `PURGED` if it only may be one. `UNREADABLE`: the server has dropped corrupt messages. `again`: when a run noticed
+    the latest loss of the `others`.
     """
 
     set: str
@@ -78,6 +79,12 @@ class Vanished:
     exists: bool = False
     others: tuple[str, ...] = ()
     cause: str = ""
+    again: str = ""
+
+    @property
+    def latest(self) -> str:
+        """When a run last noticed a loss."""
+        return self.again or self.since
 
     @property
     def sets(self) -> tuple[str, ...]:
@@ -86,8 +93,10 @@ class Vanished:
 
     def without(self, released: t.Container[str]) -> Vanished | None:
         """The entry without these sets; `None` if no set is left."""
-        left = [name for name in self.sets if name not in released]
-        return dataclasses.replace(self, set=left[0], others=tuple(left[1:])) if left else None
+        if not (left := [name for name in self.sets if name not in released]):
+            return None
+        since, again = self.since if left[0] == self.set else self.latest, self.again if left[1:] else ""
+        return dataclasses.replace(self, set=left[0], others=tuple(left[1:]), since=since, again=again)
 
 
 class Timing(t.NamedTuple):
@@ -190,9 +199,13 @@ def parse(content: bytes, file_path: str) -> SetFile:
         check(body, _NUMBERED)
         body = check(with_long_names(body), formats.SET)
         members = {name: Member(**member) for name, member in body["streams"].items()}
-        causes = body.get("vanished_causes") or {}
+        causes, again = body.get("vanished_causes") or {}, body.get("vanished_again") or {}
         vanished = {
-            name: Vanished(**{**one, "others": tuple(one.get("others") or ())}, cause=causes.get(name, ""))
+            name: Vanished(
+                **{**one, "others": tuple(one.get("others") or ())},
+                cause=causes.get(name, ""),
+                again=again.get(name, ""),
+            )
             for name, one in (body.get("vanished") or {}).items()
         }
         _require_places({**members, **{name: Member("current") for name in vanished}})
@@ -285,8 +298,9 @@ def content_of(about: SetFile) -> bytes:
         body["merging"] = about.merging
     if about.vanished:
         body["vanished"] = {name: dataclasses.asdict(one) for name, one in sorted(about.vanished.items())}
-        causes = {name: cause for name, one in body["vanished"].items() if (cause := one.pop("cause"))}
-        body.update({"vanished_causes": causes} if causes else {})
+        for key, field in (("vanished_causes", "cause"), ("vanished_again", "again")):
+            values = {name: value for name, one in body["vanished"].items() if (value := one.pop(field))}
+            body.update({key: values} if values else {})
     lines = (f"  {json.dumps(name)}: {json.dumps(_member_json(one))}" for name, one in sorted(about.streams.items()))
     streams = ("{\n" + ",\n".join(lines) + "\n }\n}\n").encode()
     body["backups"] = sum(one.status in ("current", "carried") for one in about.streams.values())

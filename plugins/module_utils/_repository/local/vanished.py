@@ -116,7 +116,8 @@ def with_set(gone: Vanished | None, name: str, cause: str, at: str) -> Vanished:
     if gone is None or gone.given_up:
         return Vanished(name, at, cause=cause)
     cause = max(cause, gone.cause, key=list(_KINDS).index) if cause and gone.cause in _KINDS else ""
-    return dataclasses.replace(gone, others=tuple({*gone.others, name} - {gone.set}), cause=cause)
+    again = gone.again if name in gone.sets else at
+    return dataclasses.replace(gone, others=tuple({*gone.others, name} - {gone.set}), cause=cause, again=again)
 
 
 def _ends(gone: Vanished, verdict: Verdict | None, at: str) -> bool:
@@ -125,7 +126,7 @@ def _ends(gone: Vanished, verdict: Verdict | None, at: str) -> bool:
         return False
     if gone.cause == UNREADABLE:
         return not verdict.is_loss
-    return not (gone.cause == PURGED and verdict.is_loss and parse_ns(at) < parse_ns(gone.since) + _PURGE_KEPT)
+    return not (gone.cause == PURGED and verdict.is_loss and parse_ns(at) < parse_ns(gone.latest) + _PURGE_KEPT)
 
 
 def _while_restorable(gone: Vanished, stream: str, sets: t.Sequence[BackupSet]) -> Vanished | None:
@@ -189,7 +190,7 @@ def _loss_note(name: str, gone: Vanished) -> Note:
         return Note("stream_deleted", text + "the loss with given_up.", cause="set_kept", stream=name)
     ending = "you restore them or accept the loss with given_up."
     if gone.cause == PURGED:
-        end = moment(format_time(parse_ns(gone.since) + _PURGE_KEPT))
+        end = moment(format_time(parse_ns(gone.latest) + _PURGE_KEPT))
         text = f"stream {name} was purged, or came back with part of its data. The messages are {kept} {end}, unless "
         return Note("stream_purged", text + ending, cause="set_kept", stream=name)
     if gone.cause == UNREADABLE:
