@@ -587,13 +587,16 @@ class _Case:
         overwritten = not self._survives and now.messages and now.first_seq > before.last_seq + 1
         emptied = overwritten and not self._evidence.kept_running
         covered = lost and went.cause in ("overwrites", "ttl") and (emptied or self._may_be_rolled_back())
+        if covered and self._is_logged and self._may_be_rolled_back():
+            return Verdict(Kind.UNKNOWN, lost=lost)  # the restore may have been lost too
         may_mask = lost and (covered or objects or self._is_unlogged) and not (self._is_logged or self._evidence.known)
         return Verdict(Kind.PURGED, lost=lost, may_mask_loss=bool(may_mask), removal=went, hidden_by=hidden_by)
 
     def _may_be_rolled_back(self) -> bool:
         """Whether the server can have started with a lost or older disk, and has passed the old sequences since."""
-        is_possible = self._evidence.restarted and self._new > 0 and not self._is_logged
-        return is_possible and (not self._survives or self._lacks_end())
+        # The restart can be from before a restore. Then it counts only if none of the restored messages is left.
+        is_possible = self._evidence.restarted and self._new > 0
+        return is_possible and (not self._survives or (not self._is_logged and self._lacks_end()))
 
     def _vanished_objects(self) -> int:
         """After a possible loss of the disk or a partial restore. A deleted or replaced object keeps its metadata."""

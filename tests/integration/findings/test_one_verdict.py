@@ -364,6 +364,22 @@ def test_an_acceptance_covers_no_second_loss_of_a_stream_with_a_protected_set(ma
         scene.night()
 
 
+@pytest.mark.parametrize("steps", ["night bring_back", "bring_back"], ids=named)
+@pytest.mark.parametrize("rewritten", [0, 19])
+def test_a_restored_bucket_loses_its_disk_before_its_next_backup(make_server, tmp_path, steps, rewritten):
+    scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
+    scene.play(f"delete {steps} empty_disk hot_key")
+    scene.write(range(rewritten))
+    for _night in range(2):
+        assert [(one["id"], one["backup"].split("/")[-2]) for one in scene.findings()] == [
+            ("loss_unproven", scene.first)
+        ]
+        scene.night()
+        assert (len(scene.open_losses()), scene.keeps_first()) == (1, True)
+    scene.merge()
+    assert (scene.findings(), scene.night()["vanished"], scene.open_losses()) == ([], [], [])
+
+
 def test_a_restore_accepts_no_later_purge(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("S")
     scene.play("delete bring_back purge")
