@@ -538,7 +538,7 @@ class _Case:
             is_mixed = self._ends_otherwise() or any(one.is_merge and not one.own for one in self._evidence.restores)
             is_doubtful = (is_mixed or self._has_revisions) and end.last_ns != before.last_ts
             is_doubtful = is_doubtful or (bool(self._known) and self._is_shifted() and self._may_count_others())
-            return None if is_doubtful else end.next_seq > before.last_seq
+            return None if is_doubtful else end.next_seq > before.last_seq or self._fills_end()
         # The stream can have removed restored messages by itself. But each of them needs a reason.
         if self._is_bucket:
             keys, rules = self._keys(), t.cast("Rules", now.traits.rules)

@@ -380,6 +380,19 @@ def test_a_restored_bucket_loses_its_disk_before_its_next_backup(make_server, tm
     assert (scene.findings(), scene.night()["vanished"], scene.open_losses()) == ([], [], [])
 
 
+def test_a_complete_merge_also_returns_the_backup_of_a_partial_one(make_server, tmp_path):
+    """That backup ends in empty sequences, which the complete merge fills."""
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.old_disk()
+    rolled_back = scene.night()["set"]
+    scene.merge(until="15")
+    scene.play("unlogged night")
+    scene.restore(set=rolled_back, streams=["S"], on_conflict="replace")
+    scene.play("night merge")
+    assert (scene.contents(), scene.findings()) == (scene.original, [])
+    assert (scene.night()["vanished"], scene.open_losses()) == ([], [])
+
+
 def test_a_restore_accepts_no_later_purge(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("S")
     scene.play("delete bring_back purge")
