@@ -36,6 +36,7 @@ class Play:
         self.world = World(case, spare.version, home, self._rng)
         self.host = Host(case, self.world.endpoint, home, log)
         self._stream, self._truth = self.world.app.stream, Truth(self.world.app.limits)
+        self._truth.flipped = self.world.flipped
         self._label = f"{ACCOUNT} > {self._stream}"
         self.judge = Judge(self._truth, self._label)
         #: The last report of each tool, unless the stream has changed since.

@@ -67,6 +67,8 @@ class Truth:
         self.sets: dict[str, Messages] = {}
         #: The incidents since the last complete undo or accepted loss. Without one, any alarm is false.
         self.incidents: list[str] = []
+        #: The digests of the payloads with a flipped bit.
+        self.flipped: set[str] = set()
         self._known: set[Message] = set()
         self._ever_held: set[Message] = set()
         self._wanted: Messages = frozenset()
@@ -150,6 +152,9 @@ class Truth:
     def corrupt(self) -> set[Message]:
         """Those of them that the server cannot read, but still counts."""
         flipped = {one for one, cause in self.missing().items() if cause == "flip_bit"}
+        hit = {one for one in self._known if one.sha256 in self.flipped}
+        if len(hit) >= self.live.unreadable and hit:
+            flipped &= hit  # a server that cannot remove a corrupt message can delete an intact one instead
         return flipped - self._uncounted if self.live.unreadable else set()
 
     def restorable(self) -> dict[Message, str]:

@@ -42,6 +42,7 @@ class World:
         self._meta = b""
         #: Whether a bit was flipped.
         self.damaged = False
+        self.flipped: set[str] = set()
         #: The last reading.
         self.seen = Seen()
 
@@ -159,17 +160,18 @@ class World:
         live = {one.sha256 for one in self.seen.messages}
         with self._down(self._nodes):
             places = [
-                (block, found.end() - 1)
+                (block, found.end() - 1, digest)
                 for block in sorted(self._directory().glob("msgs/*.blk"))
                 for found in re.finditer(rb"message-\d{8}-[0-9a-f]{24}", block.read_bytes())
-                if hashlib.sha256(found[0]).hexdigest() in live
+                if (digest := hashlib.sha256(found[0]).hexdigest()) in live
             ]
             if places:
-                block, offset = self._rng.choice(places)
+                block, offset, digest = self._rng.choice(places)
                 content = bytearray(block.read_bytes())
                 content[offset] ^= 1
                 block.write_bytes(content)
                 self.damaged = True
+                self.flipped.add(digest)
 
     def has_dropped_messages(self) -> bool:
         """Whether the server says so. Rebuilding its index drops the rest of the block with the flipped bit."""
