@@ -124,6 +124,10 @@ class Scene(Repository):
     def work(self, count=20):
         assert len(rounds.take(self.server, "JOBS", "worker", count)) == count
 
+    def all_jobs_done(self):
+        self.hot_key()
+        self.work(rounds.messages(self.server, "JOBS"))
+
     def new_jobs_done(self):
         self.publish("JOBS", 30)
         self.work(30)
@@ -505,6 +509,59 @@ def test_a_later_loss_hides_no_open_purge(make_server, tmp_path):
     scene.play("delete night")
     scene.restore(set=purged, streams=["S"])
     assert [(one["id"], one["backup"].split("/")[-2]) for one in scene.findings()] == [("stream_purged", scene.first)]
+
+
+def long_chain(make_server, tmp_path, name, mode):
+    """A stream so large that its backups stay incremental."""
+    scene = Scene(make_server(), "directory", tmp_path).begin(name, mode)
+    scene.write(range(20, 400))
+    scene.first, scene.original = scene.backup("full")["set"], scene.contents()
+    return scene
+
+
+@pytest.mark.parametrize("mode", ["full", "incremental"])
+@pytest.mark.parametrize("name", ["S", "KV_b"])
+@pytest.mark.parametrize("steps", ["delete", "lose_store hot_key", "merge lose_store hot_key"], ids=named)
+def test_the_restore_of_a_later_backup_undoes_no_purge(make_server, tmp_path, name, steps, mode):
+    scene = long_chain(make_server, tmp_path, name, mode)
+    scene.purge_one_key()
+    purged = scene.night()
+    assert ("new_messages" in rounds.of(purged, name)) == (mode == "incremental")
+    scene.play(steps)
+    scene.restore(set=purged["set"], streams=[name], on_conflict="merge")
+    for _night in range(2):
+        assert [one["backup"].split("/")[-2] for one in scene.findings()] == [scene.first]
+        scene.night()
+        assert len(scene.open_losses()) == 1
+    # Only the key that was back and has been lost again protects its set.
+    assert scene.keeps_first() == steps.startswith("merge")
+    scene.merge()
+    assert scene.original <= scene.contents()
+    assert (scene.findings(), scene.night()["vanished"], scene.open_losses()) == ([], [], [])
+
+
+@pytest.mark.parametrize("mode", ["full", "incremental"])
+@pytest.mark.parametrize(
+    ("name", "then", "word"),
+    [
+        ("S", "", "stream_recreated"),
+        ("KV_b", "hot_key", "loss_unproven"),
+        ("JOBS", "all_jobs_done", "stream_incomplete"),
+    ],
+    ids=named,
+)
+def test_the_merge_of_an_earlier_backup_hides_no_loss(make_server, tmp_path, name, then, word, mode):
+    scene = long_chain(make_server, tmp_path, name, mode)
+    scene.write([5, "hot"])
+    later = scene.night()
+    assert ("new_messages" in rounds.of(later, name)) == (mode == "incremental")
+    scene.play(f"lose_store hot_key merge {then}")
+    assert [one["id"] for one in scene.findings()] == [word]
+    for _night in range(2):
+        assert [one["backup"].split("/")[-2] for one in scene.findings()] == [later["set"]]
+        assert [one["set"] for one in scene.night()["vanished"]] == [later["set"]]
+    scene.restore(set=later["set"], streams=[name], on_conflict="merge")
+    assert (scene.findings(), scene.night()["vanished"], scene.open_losses()) == ([], [], [])
 
 
 def test_a_doubt_stays_a_doubt_after_a_certain_loss_is_undone(make_server, tmp_path):

@@ -266,7 +266,7 @@ class Comparison:
         )
         before = source.earlier.state
         before = dataclasses.replace(before, seen_ns=before.seen_ns or int(source.earlier.taken * 1e9))
-        source.add(restores=restores_since(before, backup.id, merges))
+        source.add(restores=restores_since(before, backup.id, merges, backup.state.seen_ns if backup.state else 0))
 
     async def ask(self, live: t.Mapping[Key, State], reachable: t.Container[Key], login: Login, at_ns: int) -> None:
         """Add what the merge logs show, and the messages of the `reachable` streams."""

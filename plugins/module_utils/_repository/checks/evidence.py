@@ -38,12 +38,15 @@ _MOST_ABSENT = 500
 _UNREADABLE = (BackupError, FormatError, StoreError, OSError)
 
 
-def restores_since(before: State, backup: str, merges: Merges) -> list[Restore]:
-    """Those of the `merges` in effect that came after a state. `backup`: the `backup_id` of that state, if any."""
+def restores_since(before: State, backup: str, merges: Merges, point_ns: int = 0) -> list[Restore]:
+    """Those of the `merges` in effect that came after a state. `backup`: the `backup_id` of that state, if any.
+
+    All recovery points of a chain have the same ID. A later one lacks what was purged meanwhile, and an earlier one
+    ends too soon. `point_ns`: the time of the backup's recovery point, if it is not the state's own.
+    """
     return [
         Restore(
-            own=(own := bool(backup) and one.backup == backup),
-            # An earlier point of a chain has the same ID.
+            own=(own := bool(backup) and one.backup == backup and one.point <= (point_ns or before.seen_ns)),
             complete=own and one.complete_until >= max(before.last_ts, 1) and one.last_seq >= before.last_seq,
             partial=own and one.recreated and not one.complete_until,
             is_merge=not one.plain,

@@ -57,7 +57,7 @@ _RECORD = s.record(
 )
 # Earlier releases reject other fields in a record, so later ones are in parallel lists.
 _STREAM = ("created", "started")
-_OPTIONAL = ("obsolete", "set", "rewound")
+_OPTIONAL = ("obsolete", "set", "rewound", "point")
 _LOG = s.record(
     {"merges": s.listed(_RECORD)},
     {
@@ -65,6 +65,7 @@ _LOG = s.record(
         "obsolete": s.listed(s.count),
         "set": s.listed(s.text),
         "rewound": s.listed(s.flag),
+        "point": s.listed(s.count),
     },
 )
 
@@ -99,6 +100,8 @@ class MergeRecord:
     #: The backup set that it read, if any. `rewound`: it read an earlier recovery point than that set's own.
     set: str = dataclasses.field(default="", compare=False)
     rewound: bool = dataclasses.field(default=False, compare=False)
+    #: The time of the last incremental backup that it applied; 0 for none, and in records of earlier releases.
+    point: int = dataclasses.field(default=0, compare=False)
 
     def produced(self, created: int) -> bool:
         """Whether the stream with this creation time is its result, and not a namesake in another cluster.
@@ -114,6 +117,11 @@ Merges = t.Sequence[MergeRecord]
 def backup_id(manifest: Manifest) -> str:
     """Identifies a full backup. Incremental backups on top of it do not change that."""
     return next((one.sha256 for one in manifest.files if one.name in (DATA_V1, DATA_V2)), manifest.digest)
+
+
+def point_of(manifest: Manifest | None) -> int:
+    """`MergeRecord.point` for a whole backup."""
+    return manifest.recovery_ns if manifest and manifest.chain else 0
 
 
 def place_of(js: JetStream) -> str:

@@ -119,7 +119,8 @@ class MergeExecution(_Merging):
         info = await live.now(js)
         if info.last_seq > self._merge.live.last_seq + _MANY and await live.catch_up(js, info):
             await self._write()
-        live.hidden = await log.hidden_loss(job, self._existing, live.corrupt, renumbers=self._merge.history.offset > 0)
+        point_ns, renumbers = self._merge.question.stored.point_ns, self._merge.history.offset > 0
+        live.hidden = await log.hidden_loss(job, self._existing, live.corrupt, point_ns, renumbers=renumbers)
 
     async def _before_deletion(self, fenced: StreamInfo) -> Choice | None:
         """Also ends the merged snapshot."""

@@ -163,7 +163,7 @@ def verdict_on(stored: Stored, info: StreamInfo, merges: Merges = ()) -> Verdict
     created = backup.manifest.created if backup.manifest else ""
     before = of_backup("", info.name, backup.state, {}, created, backup.config)
     before = dataclasses.replace(before, seen_ns=_newest(backup))
-    evidence = Evidence(time_ns(info.answered_at), restores_since(before, stored.id, merges))
+    evidence = Evidence(time_ns(info.answered_at), restores_since(before, stored.id, merges, stored.point_ns))
     return judge(before, state_of(info), evidence)
 
 

@@ -25,6 +25,7 @@ from ..._repository.errors import BackupError, ConflictError
 from ..._repository.local import merge_log, safety
 from ..._repository.local.directory import MERGES
 from ..._repository.local.merge_log import MergeRecord, place_of
+from ..._repository.manifest import Manifest
 from ..._snapshot.ranges import Ranges
 from ..job import RestoreJob
 from ..safety_backup import ReplacedStream
@@ -41,7 +42,7 @@ class MergedStream(ReplacedStream):
 
     merges = True
     #: See `hidden_loss`.
-    hidden = ""
+    hidden: Manifest | None = None
     #: The result of `unreadable`.
     corrupt = Ranges()
     _record: MergeRecord

@@ -84,15 +84,17 @@ def _losses(repository: Repository) -> dict[str, Vanished]:
     return unconfirmed(other_set(repository, LATEST))
 
 
-async def hidden_loss(job: RestoreJob, info: StreamInfo, corrupt: Ranges, *, renumbers: bool) -> str:
-    """The ID of the stream's newest backup, if the merge hides that the stream `info` has lost messages of it.
+async def hidden_loss(
+    job: RestoreJob, info: StreamInfo, corrupt: Ranges, point_ns: int, *, renumbers: bool
+) -> Manifest | None:
+    """The stream's newest backup, if the merge hides that the stream `info` has lost messages of it.
 
     Renumbering fills their sequences, and dropping the `corrupt` messages looks like their ordinary removal. No later
-    run could see that loss without a record.
+    run could see that loss without a record. `point_ns`: as in the merge's own record.
     """
     repository = repository_of(job) if job.name == job.backup.stream and (renumbers or corrupt) else None
     if repository is None:
-        return ""
+        return None
 
     def read(_stop: object) -> tuple[str, Manifest | None, Merges]:
         if latest := other_set(repository, LATEST, (job.name,)):
@@ -102,22 +104,24 @@ async def hidden_loss(job: RestoreJob, info: StreamInfo, corrupt: Ranges, *, ren
 
     path, manifest, records = await in_thread(read)
     if manifest is None:
-        return ""
-    newest, intact = merge_log.backup_id(manifest), corrupt.between(manifest.state.first_seq, manifest.state.last_seq)
-    is_own = newest == id_of(job.backup)
+        return None
+    intact = corrupt.between(manifest.state.first_seq, manifest.state.last_seq)
+    is_own = (merge_log.backup_id(manifest), merge_log.point_of(manifest)) == (id_of(job.backup), point_ns)
     if intact.without(manifest.suspect.corrupt if manifest.suspect else Ranges()):
-        return "" if is_own and _is_complete(job) else newest
+        return None if is_own and _is_complete(job) else manifest
     if is_own or not renumbers:
-        return ""
+        return None
     always = (Question.END, Question.ABSENT)
     verdict = await judge_live(job.replaced.session, manifest, info, records, path=path, always=always)
-    return newest if verdict.protects else ""
+    return manifest if verdict.protects else None
 
 
-def as_partial_restore(merge: MergeRecord, backup: str) -> MergeRecord:
+def as_partial_restore(merge: MergeRecord, backup: Manifest) -> MergeRecord:
     """The record of a `hidden_loss`: the merged stream has only a part of that backup."""
-    own = MergeRecord(merge.target, merge.at + 1, merge.created, merge.last_seq, backup, recreated=True, plain=True)
-    return dataclasses.replace(own, created=merge.created, started=merge.started)
+    own = MergeRecord(merge.target, merge.at + 1, merge.created, merge.last_seq, merge_log.backup_id(backup))
+    return dataclasses.replace(
+        own, recreated=True, plain=True, created=merge.created, started=merge.started, point=merge_log.point_of(backup)
+    )
 
 
 def kept_creation(job: RestoreJob, info: StreamInfo) -> bool:
@@ -138,8 +142,7 @@ def with_result(js: JetStream, record: MergeRecord, info: StreamInfo, began: flo
 
 def with_source(job: RestoreJob, record: MergeRecord) -> MergeRecord:
     """The record with the job's backup set. If the stream is lost before its next backup, that protects the set."""
-    manifest, until = job.backup.manifest, job.options.selection.until_ns
-    rewound = bool(manifest and manifest.chain and until and until < manifest.recovery_ns)
+    rewound = 0 < (job.options.selection.until_ns or 0) < merge_log.point_of(job.backup.manifest)
     return dataclasses.replace(record, set=os.path.basename(set_of(job.backup)), rewound=rewound)
 
 
@@ -202,7 +205,8 @@ async def _note_complete(job: RestoreJob, info: StreamInfo, obsolete: int = 0, *
     record = _of_restore(job, info)
     # A missing stream can be restored from one set after another, only to look at them.
     record = with_source(job, record) if replaced else record
-    await _add(job, [dataclasses.replace(record, complete_until=record.at, obsolete=obsolete)])
+    point = merge_log.point_of(job.backup.manifest)
+    await _add(job, [dataclasses.replace(record, complete_until=record.at, obsolete=obsolete, point=point)])
 
 
 async def note_partial_restore(job: RestoreJob, info: StreamInfo) -> list[Note]:

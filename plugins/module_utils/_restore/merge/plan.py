@@ -164,6 +164,7 @@ class MergePlan:
             redelivered=stored.shifts.originals(redelivered),
             complete_until=self._complete_until(),
             obsolete=self.choice.obsolete,
+            point=stored.point_ns,
         )
 
     async def with_live(self, live: Live) -> MergePlan:

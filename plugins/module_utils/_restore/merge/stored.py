@@ -46,14 +46,14 @@ class Stored:
     `data`: the path of its data file. `whole`: no option selects a part.
     `consumers`: all, with their whole states. `stated`: the sequences of its
     messages, if they are known without reading these. `renaming`: the live stream is this bucket under another name.
-    `shifts`: see `shifted`. `id`: names the backup in the merge log.
+    `shifts`: see `shifted`. `id`, `point_ns`: name the backup and its recovery point in the merge log.
     """
 
     def __init__(
         self, backup: Backup, data: str, selection: Selection, stop: Stop, *, renaming: Renaming | None = None
     ) -> None:
         self.backup, self.whole = backup, selection.everything
-        self.id, self.shifts = id_of(backup), Shifts()
+        self.id, self.point_ns, self.shifts = id_of(backup), 0, Shifts()
         self._given, self._renaming = selection, renaming
         self.stated: Ranges | None = None
         self.snapshot: Snapshot
@@ -61,6 +61,7 @@ class Stored:
         self._between: tuple[int, int] | None = None
         if chained(backup):
             chain = self.snapshot = open_backup(backup, data, selection.until_ns, stop)
+            self.point_ns = chain.before.time_ns if chain.before else 0
             self.stated = chain.before.held if chain.exact and chain.before else None
             self._between = None if chain.exact else (chain.end_for_consumers, chain.least)
         else:
