@@ -135,7 +135,10 @@ class Truth:
 
     def undone(self) -> None:
         """The printed commands have run. After several incidents, they may have left another one's loss."""
-        if len(self.incidents) == 1 or not self._causes.keys() & (self._ever_held | self.saved.messages):
+        is_left = bool(self._causes.keys() & (self._ever_held | self.saved.messages))
+        # A purge leaves no trace of what a limit had removed before it, so a backup's older messages look purged too.
+        is_purged = any(one.startswith("purge") for one in self._causes.values())
+        if len(self.incidents) == 1 or not (is_left or (is_purged and self._ever_held - self.live.messages)):
             self.accept()
         self.saved = Seen()  # a whole restore accepts the loss of what no backup has
 

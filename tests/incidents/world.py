@@ -40,11 +40,14 @@ class World:
         self.app = Application(case, rng)
         self._rng, self._stream = rng, self.app.stream
         self._meta = b""
-        #: Whether a bit was flipped.
-        self.damaged = False
+        #: The digests of the payloads with a flipped bit.
         self.flipped: set[str] = set()
         #: The last reading.
         self.seen = Seen()
+
+    @property
+    def damaged(self) -> bool:
+        return bool(self.flipped)
 
     def read(self) -> Seen:
         if isinstance(self.endpoint, Cluster):
@@ -170,7 +173,6 @@ class World:
                 content = bytearray(block.read_bytes())
                 content[offset] ^= 1
                 block.write_bytes(content)
-                self.damaged = True
                 self.flipped.add(digest)
 
     def has_dropped_messages(self) -> bool:

@@ -174,6 +174,19 @@ def test_the_commands_must_return_every_message_and_destroy_none(after, causes):
     assert labels(judge) == [f"assess: {NOT_UNDONE} ({one})" for one in causes]
 
 
+@pytest.mark.parametrize(("pushed_out", "verdict"), [(True, AGREED), (False, FALSE_ALARM)])
+def test_undoing_a_later_loss_leaves_a_purge_open_if_a_backup_has_more_than_the_stream(pushed_out, verdict):
+    truth, judge = backed_up(Limits(max_msgs=3 if pushed_out else 0))
+    kept = () if pushed_out else (1, 2, 3)
+    truth.traffic(seen(*kept, 4, 5, 6))
+    truth.incident("purge_subject", seen(*kept, 6))
+    truth.backed_up({**truth.sets, "B": truth.live.messages})
+    truth.incident("lose_disk", Seen())
+    truth.restored(seen(*kept, 6))
+    truth.undone()
+    assert judge.report("assess", report("assess", finding="stream_purged")) == verdict
+
+
 def test_commands_are_read_as_printed():
     said = {**report("assess", finding="stream_lost"), "next": [f"# Or: {RESTORE}", RESTORE]}
     assert reports.restores(said) == [{"restore_set": "A", "restore_streams": ["S"]}]
