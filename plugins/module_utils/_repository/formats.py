@@ -137,7 +137,7 @@ SET: s.Shape = s.record(
         "account_name": s.text,
         "vanished": s.mapped(_VANISHED),
         "vanished_causes": s.mapped(s.text),
-        "vanished_again": s.mapped(s.moment),
+        "vanished_later": s.mapped(s.mapped(s.moment)),
         "replaces": _SET_NAME,
         "merging": s.listed(_SET_NAME),
         "consistent": s.flag,

@@ -76,7 +76,7 @@ def clock(monkeypatch):
 def test_a_second_loss_keeps_a_second_set(digest: str, others: tuple[str, ...], clock: str) -> None:
     first = a_set(ONE, {"A": Member("current", "d")})
     second = a_set(TWO, {"A": Member("current", digest)}, {"A": Vanished(ONE, AT, exists=True)})
-    expected = Vanished(ONE, AT, others=others, again=clock if others else "")
+    expected = Vanished(ONE, AT, others=others, later=dict.fromkeys(others, clock))
     assert vanished_streams([first, second], second, (), (), {}) == {"A": expected}
 
 
@@ -112,11 +112,11 @@ def test_a_purge_protects_no_set_for_good(days, cause, is_kept):
 
 def test_a_second_purge_protects_its_set_for_the_whole_time(tmp_path):
     first, second = (format_time(time.time_ns() - days * 86400 * 10**9) for days in (31, 2))
-    gone = Vanished(ONE, first, exists=True, others=(TWO,), cause="purged", again=second)
+    gone = Vanished(ONE, first, exists=True, others=(TWO,), cause="purged", later={TWO: second})
     store(str(tmp_path / "set"), SetFile("APP", AT, True, {}, vanished={"A": gone}))
     sets = [a_set(ONE, {}), a_set(TWO, {}), a_set("20261122T020000Z", {}, load(str(tmp_path / "set")).vanished)]
     assert vanished_streams(sets, sets[2], {"A"}, (), {("A", ONE): PURGE, ("A", TWO): PURGE}) == {"A": gone}
-    left = Vanished(TWO, second, exists=True, cause="purged")
+    left = Vanished(TWO, first, exists=True, cause="purged", later={TWO: second})
     assert vanished_streams(sets, sets[2], {"A"}, (), {("A", ONE): BACK, ("A", TWO): PURGE}) == {"A": left}
 
 
@@ -125,7 +125,7 @@ def test_a_set_with_intact_messages_joins_an_open_loss(cause, after, clock):
     three = "20261122T020000Z"
     sets = [a_set(ONE, {}), a_set(TWO, {}), a_set(three, {}, {"A": Vanished(TWO, AT, exists=True, cause=cause)})]
     found = vanished_streams(sets, sets[2], {"A"}, (), {("A", ONE): PURGE}, {"A": [ONE]})
-    assert found == {"A": Vanished(TWO, AT, exists=True, others=(ONE,), cause=after, again=clock)}
+    assert found == {"A": Vanished(TWO, AT, exists=True, others=(ONE,), cause=after, later={ONE: clock})}
 
 
 def test_an_accepted_loss_moves_to_the_older_sets_with_the_stream():

@@ -199,7 +199,7 @@ class Comparison:
                 continue
             for name in gone.sets:
                 if backup := history.lost(name, stream):
-                    since = parse_ns(gone.since if name == gone.set else gone.latest) / 1e9
+                    since = parse_ns(gone.noticed(name)) / 1e9
                     self._add(backup.renamed(self._accounts), evidence=Evidence(known=known_kind(gone)), lost_by=since)
 
     def _add_timeline(self, history: History) -> None:

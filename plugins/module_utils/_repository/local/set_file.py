@@ -16,7 +16,7 @@ from ..._base.files import SET_FILE, UnreadableError, read_bytes, replace_file
 from ..._base.paths import wrong_in_name
 from ..._base.shapes import both, check, one_of, record, too_new, whole
 from ..._base.text import shown
-from ..._base.times import format_time, now, with_both_names, with_long_names
+from ..._base.times import format_time, now, parse_ns, with_both_names, with_long_names
 from ..._base.values import moment
 from ..._nats.model import Json
 from .. import formats
@@ -31,7 +31,7 @@ _NUMBERED = record({"set": both(whole, one_of(FORMAT))})
 NOT_BACKED_UP = "not backed up"
 #: The same for why a continuous backup carries a backup over. They begin the reason.
 GONE, WENT_BACK = "the stream no longer exists", "the stream was rolled back or recreated"
-#: The causes of `Vanished`. They and `again` are stored beside the entries, where earlier releases reject other fields.
+#: The causes of `Vanished`. They and `later` are stored beside the entries, where earlier releases reject other fields.
 UNKNOWN, PURGED, UNREADABLE = "unknown", "purged", "unreadable"
 _FATES = {GONE: GONE, WENT_BACK: WENT_BACK, "it is gone": GONE, "it went back": WENT_BACK}
 
@@ -69,8 +69,8 @@ class Vanished:
     `set`: the last set with them; `since`: when a run first noticed it; `given_up`: when a person confirmed the
     loss, empty until then. `exists`: the account has a stream of that name. `others`: sets with messages that this
     stream lost after `since`, or that were restored since `set`. `cause`: empty for a certain loss, `UNKNOWN` or
-    `PURGED` if it only may be one. `UNREADABLE`: the server has dropped corrupt messages. `again`: when a run noticed
-    the latest loss of the `others`.
+    `PURGED` if it only may be one. `UNREADABLE`: the server has dropped corrupt messages. `later`: by set, when a run
+    noticed a loss after `since`.
     """
 
     set: str
@@ -79,12 +79,16 @@ class Vanished:
     exists: bool = False
     others: tuple[str, ...] = ()
     cause: str = ""
-    again: str = ""
+    later: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+
+    def noticed(self, name: str) -> str:
+        """When a run noticed that the messages of this set were lost."""
+        return self.later.get(name, self.since)
 
     @property
     def latest(self) -> str:
         """When a run last noticed a loss."""
-        return self.again or self.since
+        return max(map(self.noticed, self.sets), key=parse_ns)
 
     @property
     def sets(self) -> tuple[str, ...]:
@@ -95,8 +99,8 @@ class Vanished:
         """The entry without these sets; `None` if no set is left."""
         if not (left := [name for name in self.sets if name not in released]):
             return None
-        since, again = self.since if left[0] == self.set else self.latest, self.again if left[1:] else ""
-        return dataclasses.replace(self, set=left[0], others=tuple(left[1:]), since=since, again=again)
+        later = {name: at for name, at in self.later.items() if name in left}
+        return dataclasses.replace(self, set=left[0], others=tuple(left[1:]), later=later)
 
 
 class Timing(t.NamedTuple):
@@ -199,12 +203,12 @@ def parse(content: bytes, file_path: str) -> SetFile:
         check(body, _NUMBERED)
         body = check(with_long_names(body), formats.SET)
         members = {name: Member(**member) for name, member in body["streams"].items()}
-        causes, again = body.get("vanished_causes") or {}, body.get("vanished_again") or {}
+        causes, later = body.get("vanished_causes") or {}, body.get("vanished_later") or {}
         vanished = {
             name: Vanished(
                 **{**one, "others": tuple(one.get("others") or ())},
                 cause=causes.get(name, ""),
-                again=again.get(name, ""),
+                later=later.get(name, {}),
             )
             for name, one in (body.get("vanished") or {}).items()
         }
@@ -298,7 +302,7 @@ def content_of(about: SetFile) -> bytes:
         body["merging"] = about.merging
     if about.vanished:
         body["vanished"] = {name: dataclasses.asdict(one) for name, one in sorted(about.vanished.items())}
-        for key, field in (("vanished_causes", "cause"), ("vanished_again", "again")):
+        for key, field in (("vanished_causes", "cause"), ("vanished_later", "later")):
             values = {name: value for name, one in body["vanished"].items() if (value := one.pop(field))}
             body.update({key: values} if values else {})
     lines = (f"  {json.dumps(name)}: {json.dumps(_member_json(one))}" for name, one in sorted(about.streams.items()))

@@ -116,8 +116,8 @@ def with_set(gone: Vanished | None, name: str, cause: str, at: str) -> Vanished:
     if gone is None or gone.given_up:
         return Vanished(name, at, cause=cause)
     cause = max(cause, gone.cause, key=list(_KINDS).index) if cause and gone.cause in _KINDS else ""
-    again = gone.again if name in gone.sets else at
-    return dataclasses.replace(gone, others=tuple({*gone.others, name} - {gone.set}), cause=cause, again=again)
+    later = gone.later if name in gone.sets else {**gone.later, name: at}
+    return dataclasses.replace(gone, others=tuple({*gone.others, name} - {gone.set}), cause=cause, later=later)
 
 
 def _ends(gone: Vanished, verdict: Verdict | None, at: str) -> bool:
@@ -134,7 +134,7 @@ def _while_restorable(gone: Vanished, stream: str, sets: t.Sequence[BackupSet]) 
     if left := gone.without(set(gone.sets) - {one.name for one in sets}):
         return left
     older = (one for one in reversed(sets) if one.name < gone.set and (one.about is None or stream in one.streams))
-    return next((dataclasses.replace(gone, set=one.name, others=()) for one in older), None)
+    return next((dataclasses.replace(gone, set=one.name, others=(), later={}) for one in older), None)
 
 
 def _accepted_purge(
