@@ -38,17 +38,12 @@ def logged_merges(session: Session, now: State, records: merge_log.Merges) -> me
     return merge_log.in_effect(records, merge_log.target_of(session.js, session.account, now.stream), now)
 
 
-def served_backup(js: JetStream, backup: Manifest) -> bool:
-    """Whether the connection leads to the standalone server of a backup, and that has not restarted since."""
-    own = js.connection.info.get("server_id")
-    return not (js.clustered or js.linked) and bool(own) and backup.server.get("server_id") == own
-
-
-def _has_restarted(js: JetStream, before: State) -> bool:
-    """Whether the server process of a backup has ended. In a cluster, only a user who may ping the servers can tell."""
-    found = js.servers.found.values()
-    running = {js.connection.info.get("server_id"), *(one.id for one in found)}
-    return bool(before.server_id and (found or not (js.clustered or js.linked))) and before.server_id not in running
+def has_restarted(js: JetStream, before: State) -> bool | None:
+    """`Evidence.restarted` for the state in a backup. In a cluster, only a user who may ping the servers can tell."""
+    found, is_alone = js.servers.found.values(), not (js.clustered or js.linked)
+    if before.server_id in (js.connection.info.get("server_id"), *(one.id for one in found)):
+        return False if is_alone and before.server_id else None  # another replica can have taken over
+    return True if before.server_id and (found or is_alone) else None
 
 
 async def judge_live(
@@ -75,8 +70,7 @@ async def judge_live(
     if consumers is not None:
         state = dataclasses.replace(state, durables={one.name: Durable.of(vars(one)) for one in consumers})
     restores = restores_since(before, merge_log.backup_id(backup), logged_merges(session, state, records))
-    kept_running, restarted = served_backup(session.js, backup), _has_restarted(session.js, before)
-    evidence = Evidence(state.read_ns, restores, known, kept_running=kept_running, restarted=restarted)
+    evidence = Evidence(state.read_ns, restores, known, restarted=has_restarted(session.js, before))
     verdict = judge(before, state, evidence)
     has_signs = verdict.replaced or (is_urgent(verdict, evidence) if for_purges else verdict.protects)
     stored = Stored.at(before, path) if path else None
@@ -153,7 +147,8 @@ async def _with_keys(js: JetStream, stored: Stored, now: State, evidence: Eviden
     keys = await in_thread(lambda _stop: stored.keys(now, subjects, at_ns))
     if keys and keys.vanished and not js.servers.found:
         await js.survey()  # a cluster check logs in without it
-    return evidence._replace(keys=keys, restarted=_has_restarted(js, stored.state))
+    # Without a survey, a leafnode can pass for the stream's only server. So only a restart counts.
+    return evidence._replace(keys=keys, restarted=has_restarted(js, stored.state) or evidence.restarted)
 
 
 async def _with_absent(js: JetStream, stored: Stored, evidence: Evidence, *, anywhere: bool) -> Evidence:

@@ -127,8 +127,7 @@ class Evidence(t.NamedTuple):
     `at_ns`: the server time for which retention counts; 0 for none. `restores`: the oldest first.
     `known`: the loss that an earlier comparison found. It stays until there is proof that the messages are back.
     `released`: a backup run has seen that proof. `earlier`: states up to the earlier one, the oldest first.
-    `kept_running`: the stream's only server has not restarted since, so it has lost no disk.
-    `restarted`: its server has, so it may have. Neither is true if that is unknown.
+    `restarted`: whether its server has restarted since, and may have lost its disk; `None` if that is unknown.
     `corrupt`: how many messages the earlier state counts, and its backup lacks.
     """
 
@@ -140,8 +139,7 @@ class Evidence(t.NamedTuple):
     absent: Absent | None = None
     keys: Keys | None = None
     earlier: t.Sequence[State] = ()
-    kept_running: bool = False
-    restarted: bool = False
+    restarted: bool | None = None
     corrupt: int = 0
 
 
@@ -399,7 +397,7 @@ class _Case:
         evidence = self._evidence
         if self._is_logged or evidence.released or not (self._has_revisions and self._retained and self._survives):
             return 0
-        if not self._replaced and (evidence.kept_running or not self._lacks_end()):
+        if not self._replaced and (evidence.restarted is False or not self._lacks_end()):
             return 0
         return absent.reverted if (absent := self._absent()) else 0
 
@@ -585,7 +583,7 @@ class _Case:
             return Verdict(Kind.CONTINUED, removal=went, hidden_by=hidden_by)
         # A stream that came back empty keeps its creation time, and overwrites can hide its new first messages.
         overwritten = not self._survives and now.messages and now.first_seq > before.last_seq + 1
-        emptied = overwritten and not self._evidence.kept_running
+        emptied = overwritten and self._evidence.restarted is not False
         covered = lost and went.cause in ("overwrites", "ttl") and (emptied or self._may_be_rolled_back())
         if covered and self._is_logged and self._may_be_rolled_back():
             return Verdict(Kind.UNKNOWN, lost=lost)  # the restore may have been lost too
@@ -595,7 +593,7 @@ class _Case:
     def _may_be_rolled_back(self) -> bool:
         """Whether the server can have started with a lost or older disk, and has passed the old sequences since."""
         # The restart can be from before a restore. Then it counts only if none of the restored messages is left.
-        is_possible = self._evidence.restarted and self._new > 0
+        is_possible = bool(self._evidence.restarted) and self._new > 0
         return is_possible and (not self._survives or (not self._is_logged and self._lacks_end()))
 
     def _vanished_objects(self) -> int:
@@ -603,7 +601,7 @@ class _Case:
         rules = self._now.traits.rules
         if not (rules and rules.objects and self._removal.messages):
             return 0
-        may_be_cut = not self._evidence.kept_running and (not self._survives or self._lacks_end())
+        may_be_cut = self._evidence.restarted is not False and (not self._survives or self._lacks_end())
         return keys.vanished if (may_be_cut or self._is_unlogged) and (keys := self._keys()) else 0
 
     def _never_restored(self) -> int:

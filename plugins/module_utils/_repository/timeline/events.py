@@ -196,7 +196,7 @@ class Timeline:
             self._add_creation("created", absent[-1] if absent else None, b, "The stream was created.")
         else:
             # Only the backup run could see a restart. It has noted the loss if that mattered.
-            verdict = self._judge(a, b, Evidence(earlier=self._states, restarted=self._record(a, b) is not None))
+            verdict = self._judge(a, b, Evidence(earlier=self._states, restarted=True if self._record(a, b) else None))
             # If the stream is back already, their comparison does not show the loss.
             if absent and (not absent[0].replaced or (verdict.descends and not verdict.behind)):
                 self._add_absence(a, absent[0])

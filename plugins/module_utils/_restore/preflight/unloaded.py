@@ -14,14 +14,14 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
-from ..._backup.continuity import served_backup
+from ..._backup.continuity import has_restarted
 from ..._base.changes import tracker
 from ..._base.text import count
 from ..._cluster.findings.unloadable import configure
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.model import Json, StreamInfo
-from ..._repository.checks.compare import MARKER
+from ..._repository.checks.compare import MARKER, state_of
 from ..._repository.errors import RestoreError
 from ..job import RestoreJob
 from ..live.delete import delete_leftover
@@ -59,7 +59,7 @@ def _may_have_files(js: JetStream, job: RestoreJob) -> bool:
         return False
     if options.strays and options.strays.sees_server:
         return False
-    served = manifest is not None and served_backup(js, manifest)
+    served = manifest is not None and has_restarted(js, state_of(manifest)) is False
     return not (served and job.name == job.backup.stream)
 
 
