@@ -121,6 +121,11 @@ class State:
         return f"{self.account} > {self.stream}"
 
     @property
+    def has_gaps(self) -> bool:
+        """Whether sequences between its first and last one have no message."""
+        return self.last_seq - self.first_seq + 1 > self.messages
+
+    @property
     def end_ns(self) -> int:
         """No message is younger. Some servers forget the time of the last message with a purge."""
         return self.last_ts or self.seen_ns

@@ -301,9 +301,7 @@ class _Case:
 
     def _has_filled_gaps(self) -> bool:
         """Whether messages can have returned between those of the earlier state, and make up for absent ones."""
-        before = self._before
-        has_gaps = before.last_seq - before.first_seq + 1 > before.messages
-        return has_gaps and self._replaced and (self._is_merged() or not self._is_logged)
+        return self._before.has_gaps and self._replaced and (self._is_merged() or not self._is_logged)
 
     def _is_shifted(self) -> bool:
         """Whether a merge has given the messages of the earlier state higher sequences."""
@@ -520,7 +518,9 @@ class _Case:
         if self._known is Kind.PURGED and self._is_bucket:
             return keys.vanished == 0 if (keys := self._keys()) else None
         if not self._survives:
-            return False
+            # A stream that its server had only not loaded can have removed them all by itself.
+            is_routine = went.cause and not (went.purged or self._replaced or self._known is Kind.INCOMPLETE)
+            return None if is_routine else False
         if self._same_end and not went.messages and not self._gained:
             return True
         if self._known is Kind.PURGED and not (went.purged or went.cause or self._gained):
@@ -565,15 +565,16 @@ class _Case:
     def _of_same_stream(self) -> Verdict:
         """Tell a purge from ordinary removal."""
         before, now, went, merged = self._before, self._now, self._removal, self._is_merged()
+        may_be_mixed = self._has_filled_gaps()  # an unlogged merge and a purge can leave the counts of a plain restore
         if not self._retained:
             # Whatever was purged, no backup has it. After a restore, it can have been purged before that.
             is_purged = went.purged and not (self._replaced or self._is_bucket)
             return Verdict(Kind.PURGED if is_purged else Kind.CONTINUED, removal=went, hidden_by=went.cause)
         if self._is_bucket and (went.messages or self._replaced):
             lost, hidden_by = self._purged_keys()
-        elif went.purged or (merged and (self._has_filled_gaps() or not self._is_logged)):
+        elif went.purged or may_be_mixed or (merged and not self._is_logged):
             lost = self._purged_messages()
-            hidden_by = went.cause or ("merge" if merged and self._may_count_others() else "")
+            hidden_by = went.cause or ("merge" if (merged or may_be_mixed) and self._may_count_others() else "")
         else:
             lost, hidden_by = 0, went.cause
         lost = lost or self._never_restored()

@@ -471,6 +471,40 @@ def test_merged_messages_make_up_for_no_later_purge(make_server, tmp_path, mode)
 
 
 @pytest.mark.parametrize("mode", ["full", "incremental"])
+@pytest.mark.parametrize("is_logged", [True, False], ids=["logged", "unlogged"])
+@pytest.mark.parametrize("name", ["S", "JOBS", "KV_b"])
+def test_equal_counts_after_a_merge_are_no_all_clear(make_server, tmp_path, name, is_logged, mode):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name, mode)
+    scene.compact([3, 4])
+    scene.night()
+    later = scene.backup(given_up=[name])["set"]
+    scene.play("merge" if is_logged else "merge unlogged")
+    scene.compact([10, 11])
+    findings = scene.findings()
+    night = scene.night()
+    if name == "JOBS" and is_logged:
+        assert (findings, rounds.of(night, name)["unproven"]) == ([], "acknowledgements")
+    else:
+        assert [one["backup"].split("/")[-2] for one in findings] == [later]
+        assert rounds.warned(night, "stream_went_back" if name == "JOBS" else "stream_purged")
+
+
+@pytest.mark.parametrize("is_logged", [True, False], ids=["logged", "unlogged"])
+@pytest.mark.parametrize("payload", [10, 100_000])
+def test_a_restored_stream_with_gaps_is_proven_by_its_log_or_its_messages(make_server, tmp_path, payload, is_logged):
+    """Without signs of a loss, only a small backup is read."""
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.compact([3, 4])
+    for _message in range(30):
+        rounds.publish(scene.server, "S.more", bytes(payload))
+    scene.night()
+    scene.first = scene.backup(given_up=["S"])["set"]
+    scene.play("delete bring_back" if is_logged else "delete bring_back unlogged")
+    is_proven = is_logged or payload == 10 or scene.server.snapshot_format == "V1"
+    assert (scene.findings(), scene.doubts()) == ([], [] if is_proven else [("S", "merge")])
+
+
+@pytest.mark.parametrize("mode", ["full", "incremental"])
 def test_jobs_that_are_done_after_a_merge_into_gaps_are_no_loss(make_server, tmp_path, mode):
     scene = Scene(make_server(), "directory", tmp_path).begin("JOBS", mode)
     scene.compact(range(12, 18))
@@ -660,15 +694,18 @@ def test_a_key_keeps_its_latest_value_if_that_has_the_lower_sequence(make_server
     assert latest in scene.contents()
 
 
-def test_compaction_after_a_stream_was_not_loaded_is_no_certain_loss(make_server, tmp_path):
-    scene = Scene(make_server(), "directory", tmp_path).begin("KV_b")
-    directory = next(scene.server.store.glob("jetstream/*/streams/KV_b"))
+@pytest.mark.parametrize(
+    ("name", "steps"), [("KV_b", "delete_keys compact"), ("JOBS", "work"), ("JOBS", "work hot_key")], ids=named
+)
+def test_routine_after_a_stream_was_not_loaded_is_no_certain_loss(make_server, tmp_path, name, steps):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name)
+    directory = next(scene.server.store.glob(f"jetstream/*/streams/{name}"))
     for old, new in ((directory, tmp_path / "aside"), (tmp_path / "aside", directory)):
         scene.night()
         scene.server.stop()
         old.rename(new)
         scene.server.start()
-    scene.play("delete_keys compact")
+    scene.play(steps)
     for _night in range(2):
         assert [one["id"] for one in scene.findings()] == ["loss_unproven"]
         assert [(one["set"], one["cause"]) for one in scene.night()["vanished"]] == [(scene.first, "unknown")]

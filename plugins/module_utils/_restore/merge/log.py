@@ -156,15 +156,17 @@ async def note_restore(job: RestoreJob, *, replaced: bool) -> None:
     """Record a complete restore where the stream may not show it.
 
     A queue or a bucket can have replaced all restored messages by the next backup, and then looks recreated. An origin
-    can have kept its creation time. A `replaced` stream can have got messages that its last backup lacks. If the record
-    cannot be written, the next backup cannot tell a restore from a loss, and new messages are a conflict.
+    can have kept its creation time. A `replaced` stream can have got messages that its last backup lacks. A stream with
+    gaps has the same counts after a merge and a purge. If the record cannot be written, the next backup cannot tell a
+    restore from a loss, and new messages are a conflict.
     """
     backup = job.backup
     if not (backup.manifest and _is_complete(job)):
         return
     with contextlib.suppress(OSError, NatsError, StoreError):
         turns_over = is_queue(backup.config) or Rules.of(backup.config).max_msgs_per_subject > 0
-        has_news = backup.state.messages and (turns_over or (replaced and set_of(backup)))
+        is_ambiguous = set_of(backup) and (replaced or state_of(backup.manifest).has_gaps)
+        has_news = backup.state.messages and (turns_over or is_ambiguous)
         is_needed = job.name == backup.stream and (has_news or await is_protected(job))
         if not (is_needed or (backup.format == "V2" and job.name in job.target.sourced)):
             return
