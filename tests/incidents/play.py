@@ -129,9 +129,14 @@ class Play:
             [_MERGE] if reports.plans(report, self._label) or reports.left_out(report) else []
         )
 
-    def _with_room(self, variables: dict[str, Any]) -> Report:
-        """Run a restore. If the stream is too full, raise its limits for that time, as the report advises."""
+    def _as_advised(self, variables: dict[str, Any]) -> Report:
+        """Run a restore, and do what it advises if it cannot merge or the stream is too full."""
         report = self.host.restore(variables)
+        if reports.advises_replacement(report):
+            self._backup()
+            self.host.restore({**variables, "restore_on_conflict": "replace"})
+            variables = {**self._selection(), **_MERGE, "restore_set": self.host.sets()[-1]}
+            report = self.host.restore(variables)
         if not (reports.needs_room(report) or reports.left_out(report)):
             return report
         with self.world.without_limit():
@@ -139,13 +144,13 @@ class Play:
 
     def _run_restores(self, commands: list[dict[str, Any]]) -> tuple[Messages, Report]:
         """Returns the messages that they have destroyed, and the last report."""
-        done = [self._with_room(one) for one in commands]
+        done = [self._as_advised(one) for one in commands]
         recorded = all(one.get("restore_repository") in (None, str(self.host.repository)) for one in commands)
         destroyed = self._truth.restored(self.world.read(), recorded=recorded)
         if self._truth.restorable() and any(map(reports.merged_before, done)):
             # The operator knows that these jobs were lost again, and not done.
             self.host.delete_merge_logs()
-            done = [self._with_room(one) for one in commands]
+            done = [self._as_advised(one) for one in commands]
             destroyed |= self._truth.restored(self.world.read(), recorded=recorded)
         self._said = {}
         return destroyed, done[-1]

@@ -102,6 +102,11 @@ def merged_before(report: Report) -> bool:
     return any(one["cause"] == "merged_before" for one in report["warning_details"])
 
 
+def advises_replacement(report: Report) -> bool:
+    """Whether a merge was refused, and advises to merge the other way round."""
+    return has_failed(report) and "restore the earlier one with on_conflict: replace" in report["sentence"]
+
+
 def consent(report: Report) -> dict[str, Any] | None:
     """The variables with the confirmation that a restore asks for."""
     return next(iter(restores(report)), None) if report["outcome"] == "planned" else None

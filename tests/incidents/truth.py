@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import hashlib
 import time
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
@@ -24,6 +25,8 @@ class Message(NamedTuple):
 
 
 Messages = frozenset[Message]
+#: The digest of a key's delete marker.
+MARKER = hashlib.sha256(b"").hexdigest()
 # A server expires messages by a timer, and a report takes its time.
 _EXPIRY_MARGIN = 1.5
 
@@ -99,6 +102,9 @@ class Truth:
         if before.unreadable and not seen.unreadable and cause.startswith("purge"):
             # The purge would have taken the corrupt messages even if they were intact.
             self._causes.update({one: cause for one, earlier in self._causes.items() if earlier == "flip_bit"})
+        if cause.startswith("purge"):
+            # Compaction purges delete markers too, and nothing tells the two apart.
+            self._wanted -= {one for one in gone if one.sha256 == MARKER}
         if always or gone or seen.messages - before.messages or seen.last_seq != before.last_seq:
             self.incidents.append(cause)
         return gone & self._wanted

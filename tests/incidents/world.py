@@ -23,10 +23,9 @@ from servers.server import Server, ServerError
 
 from .application import Application, call, read
 from .draws import Case
-from .truth import Seen
+from .truth import MARKER, Seen
 
 # Only the delete marker of a key has no payload.
-_MARKER = hashlib.sha256(b"").hexdigest()
 
 #: After these, the stream is another one even if it has the same messages.
 RESETS = ("delete_stream", "empty_meta_file", "replace")
@@ -119,7 +118,7 @@ class World:
     def purge_subject(self) -> None:
         """Not that of a deleted key. `Application.compact` makes that very request, as ordinary traffic."""
         last = {one.subject: one.sha256 for one in sorted(self.seen.messages)}
-        if subjects := sorted(one for one in last if last[one] != _MARKER):
+        if subjects := sorted(one for one in last if last[one] != MARKER):
             self._ask("PURGE", {"filter": self._rng.choice(subjects)})
 
     def purge_oldest(self) -> None:

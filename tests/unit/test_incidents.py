@@ -11,7 +11,7 @@ from incidents import draws, reports
 from incidents.judge import AGREED, FALSE_ALARM, FALSE_CLEAR, NOT_UNDONE, Judge
 from incidents.reports import UNSURE
 from incidents.run import summary
-from incidents.truth import Limits, Message, Seen, Truth
+from incidents.truth import MARKER, Limits, Message, Seen, Truth
 
 LABEL = "APP > S"
 RESTORE = """ansible-playbook natsops.jetstream.restore -e restore_set=A -e '{"restore_streams": ["S"]}' --check"""
@@ -185,6 +185,15 @@ def test_undoing_a_later_loss_leaves_a_purge_open_if_a_backup_has_more_than_the_
     truth.restored(seen(*kept, 6))
     truth.undone()
     assert judge.report("assess", report("assess", finding="stream_purged")) == verdict
+
+
+@pytest.mark.parametrize(("cause", "verdict"), [("purge", AGREED), ("lose_disk", FALSE_CLEAR)])
+def test_only_a_purge_may_take_a_delete_marker(cause, verdict):
+    truth = Truth(Limits(), lambda: 100)
+    truth.traffic(Seen(frozenset([Message(1, "key", MARKER)]), True, 1))
+    truth.backed_up({"A": truth.live.messages})
+    truth.incident(cause, Seen(exists=True, last_seq=1))
+    assert Judge(truth, LABEL).report("assess", report("assess")) == verdict
 
 
 def test_commands_are_read_as_printed():
