@@ -341,6 +341,8 @@ class _Case:
             return not now.traits.mirror and 0 < now.first_ts <= before.end_ns
         if (now.first_seq, now.first_ts) == (before.first_seq, before.first_ts):
             return now.messages - before.messages > self._new
+        if not before.first_ts:  # the server could not read that message
+            return now.first_seq < before.first_seq and self._survives
         return 0 < now.first_ts < before.first_ts
 
     def _starts_differently(self) -> bool:

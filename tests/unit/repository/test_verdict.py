@@ -57,6 +57,14 @@ def test_equal_counts_leave_a_question():
     assert (covered.kind, covered.lost, covered.protects, covered.on_conflict) == (Kind.ROLLED_BACK, 40, True, "merge")
 
 
+@pytest.mark.parametrize(("first_ts", "kind"), [(90 * S, Kind.CONTINUED), (900 * S, Kind.RECREATED)])
+def test_a_merge_can_add_messages_before_a_corrupt_first_one(first_ts, kind):
+    """A server reports no time for that one."""
+    before = dataclasses.replace(backup(), first_seq=11, first_ts=0, messages=90)
+    now = later(before, messages=110, first_seq=1, last_seq=110, first_ts=first_ts, created=900 * S)
+    assert judge(before, now, Evidence(restores=[COMPLETE._replace(is_merge=True)])).kind is kind
+
+
 def test_a_message_of_a_leader_with_a_fast_clock_is_no_rollback():
     before = backup(**BUCKET)
     now = later(before, last_seq=101)
