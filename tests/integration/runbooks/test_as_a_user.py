@@ -135,6 +135,25 @@ def test_the_defaults_need_no_root(user, work, stocked):
     assert "PLAIN" in (work / "page.html").read_text()
 
 
+@pytest.mark.parametrize("has_later_backup", [False, True])
+def test_a_purge_is_reported_and_the_printed_command_undoes_it(user, work, stocked, has_later_backup):
+    logins = {"jetstream_system": stocked.connection("sys"), "jetstream_repository": "backups"}
+    logins["jetstream_accounts"] = [{"name": "APP", **stocked.connection("app")}]
+    (work / "inventory.yml").write_text(json.dumps({"all": {"vars": logins}}))
+    before, environment = oracle.dump(stocked, "PLAIN"), {"ANSIBLE_INVENTORY": "inventory.yml", **login(stocked)}
+    play(user, work, "backup", **environment)
+    oracle.ask(stocked, "STREAM.PURGE.PLAIN")
+    if has_later_backup:
+        assert "Messages were purged from APP > PLAIN" in play(user, work, "backup", **environment)
+    assert "1 open loss in APP > PLAIN" in play(user, work, "history", **environment)
+    (command,) = re.findall(r"(?m)^next: ansible-(playbook \S+restore .*)", play(user, work, "assess", **environment))
+    done = user.run(*shlex.split(command), cwd=work, **environment)
+    assert done.returncode == 0, done.stdout
+    assert oracle.compare(before, oracle.dump(stocked, "PLAIN")) == []
+    assert "no open loss" in play(user, work, "history", **environment)
+    assert "Found no problems" in play(user, work, "assess", **environment)
+
+
 def test_tenants_and_their_jwts_are_recovered(user, work, make_server):
     site = Deployment(make_server(auth="jwt", start=False), work)
     shop = site.add("shop")
