@@ -220,8 +220,8 @@ class Play:
             truth.undone()
         else:
             truth.incidents.append("restore")
-        if undone and not part:
-            truth.saved = Seen()  # as in `undone`, also if it has read a copy
+        if undone and not (part and truth.restorable()):
+            truth.saved = Seen()  # as in `undone`, also after a copy, or a filter that has left nothing out
 
     def _mend_meta_file(self) -> None:
         """The operator first tries the restores, which must not cost a message that is still on the disk."""
