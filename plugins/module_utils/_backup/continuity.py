@@ -93,7 +93,7 @@ async def with_answers(
     skipped: t.Iterable[Question] = (),
 ) -> Evidence:
     """The evidence with the answers that the verdict wants, where they can be had. Raises ConnectionLostError."""
-    asked = set(skipped)
+    asked, evidence = set(skipped), _with_restart(js, before, evidence)
     while wanted := (verdict := judge(before, now, evidence)).wants - asked:
         asked.add(question := min(wanted, key=lambda one: one.value))
         try:
@@ -104,12 +104,17 @@ async def with_answers(
                 if question is Question.KEYS:
                     evidence = await _with_keys(js, stored, now, evidence)
                 else:
-                    evidence = await _with_absent(js, stored, evidence, anywhere=verdict.replaced)
+                    evidence = await _with_absent(js, stored, evidence, is_replaced=verdict.replaced)
         except ConnectionLostError:
             raise
         except NatsError:
             continue  # the verdict says what it lacks
     return evidence
+
+
+def _with_restart(js: JetStream, before: State, evidence: Evidence) -> Evidence:
+    """Only a restart counts: without a survey, a leafnode can pass for the stream's only server."""
+    return evidence._replace(restarted=has_restarted(js, before) or evidence.restarted)
 
 
 async def _overlap(js: JetStream, before: State, now: State, *, counted: bool) -> Overlap | None:
@@ -147,22 +152,25 @@ async def _with_keys(js: JetStream, stored: Stored, now: State, evidence: Eviden
     keys = await in_thread(lambda _stop: stored.keys(now, subjects, at_ns))
     if keys and keys.vanished and not js.servers.found:
         await js.survey()  # a cluster check logs in without it
-    # Without a survey, a leafnode can pass for the stream's only server. So only a restart counts.
-    return evidence._replace(keys=keys, restarted=has_restarted(js, stored.state) or evidence.restarted)
+    return _with_restart(js, stored.state, evidence._replace(keys=keys))
 
 
-async def _with_absent(js: JetStream, stored: Stored, evidence: Evidence, *, anywhere: bool) -> Evidence:
-    """Without `anywhere`, only messages after the end of the overlap can be absent."""
-    name, slots = stored.state.stream, asyncio.Semaphore(AT_ONCE)
-    if anywhere:
-        info, deleted = await stream_and_deleted(js, name)
-        held = Ranges.span(info.state.first_seq, info.last_seq).without(Ranges.of(deleted))
-    elif evidence.overlap:
-        held = Ranges.span(1, evidence.overlap.last_seq)
-    else:
+async def _with_absent(js: JetStream, stored: Stored, evidence: Evidence, *, is_replaced: bool) -> Evidence:
+    """Unless the stream was replaced, only a rollback returns revisions that the backup lacks. That takes its end."""
+    name, slots, outlived = stored.state.stream, asyncio.Semaphore(AT_ONCE), t.cast("int | None", 0)
+    if not (is_replaced or evidence.restarted or evidence.overlap):
         return evidence
+    held = Ranges.span(1, (evidence.overlap or stored.state).last_seq)
+    if is_replaced or evidence.restarted:
+        info, deleted = await stream_and_deleted(js, name)
+        live = Ranges.span(info.state.first_seq, info.last_seq).without(Ranges.of(deleted))
+        if is_replaced:
+            held = live
+        else:
+            # The server returns no corrupt revision, but lists its sequence.
+            outlived = await in_thread(lambda _stop: stored.outlived(live, evidence.at_ns))
     gone = await in_thread(lambda _stop: stored.absent_from(held, evidence.at_ns))
-    if gone is None:
+    if gone is None or outlived is None:
         return evidence
 
     async def times_of(subject: str, last: Message) -> list[int]:
@@ -178,7 +186,8 @@ async def _with_absent(js: JetStream, stored: Stored, evidence: Evidence, *, any
         return times
 
     times = await asyncio.gather(*(times_of(subject, own[-1]) for subject, own in gone.last.items()))
-    return evidence._replace(absent=gone.compared(dict(zip(gone.last, times))))
+    absent = gone.compared(dict(zip(gone.last, times)))
+    return evidence._replace(absent=absent._replace(reverted=max(absent.reverted, outlived)))
 
 
 def live_overlap(session: Session) -> FindOverlap:

@@ -392,12 +392,14 @@ class _Case:
         """How many messages have given way to older revisions of their keys. No count shows that.
 
         A rollback takes the last messages, and one busy key can overwrite every other trace of it. After a restore or
-        a merge, any message can be the one that is left out.
+        a merge, any message can be the one that is left out. So it can after a restart: a server that cannot remove a
+        corrupt revision then deletes later ones to meet the limit.
         """
         evidence = self._evidence
         if self._is_logged or evidence.released or not (self._has_revisions and self._retained and self._survives):
             return 0
-        if not self._replaced and (evidence.restarted is False or not self._lacks_end()):
+        is_anywhere = self._replaced or (evidence.restarted and self._removal.messages)
+        if not is_anywhere and (evidence.restarted is False or not self._lacks_end()):
             return 0
         return absent.reverted if (absent := self._absent()) else 0
 

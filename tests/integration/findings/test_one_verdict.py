@@ -788,6 +788,34 @@ def test_an_object_is_missed_although_older_ones_survive(make_server, tmp_path, 
     assert scene.keeps_first() == (incident != "rename")
 
 
+@pytest.mark.parametrize("name", ["KV_b", "KV_h"])
+def test_a_restart_deletes_a_later_revision_in_place_of_a_corrupt_one(make_server, tmp_path, name):
+    """The server cannot remove a corrupt message, so its key exceeds the limit until the next start."""
+    scene = long_chain(make_server, tmp_path, name, "incremental")
+    rounds.publish(scene.server, f"{name}.key", b"to be flipped")
+    scene.play("new_key night")
+    scene.server.stop()
+    (block,) = scene.server.store.glob(f"jetstream/*/streams/{name}/msgs/*.blk")
+    block.write_bytes(block.read_bytes().replace(b"to be flipped", b"to be flippee"))
+    scene.server.start()
+
+    async def overwrite():
+        """The server stores these revisions, but acknowledges none."""
+        client = await oracle.connect(scene.server)
+        for _revision in range(8):
+            await client.publish(f"{name}.key", b"later")
+        await oracle.store(client, f"{name}.hot", b"last")
+        await client.close()
+
+    oracle.run(overwrite())
+    scene.first = scene.night()["set"]
+    scene.play("restart new_key")
+    for _night in range(2):
+        assert [one["backup"].split("/")[-2] for one in scene.findings()] == [scene.first]
+        scene.night()
+        assert (len(scene.open_losses()), scene.keeps_first()) == (1, True)
+
+
 def test_a_merge_can_fill_the_empty_end_of_a_restored_backup(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("S")
     scene.purge()

@@ -162,6 +162,20 @@ class Stored(t.NamedTuple):
             return gone
         return None
 
+    def outlived(self, held: Ranges, at_ns: int) -> int | None:
+        """How many unexpired messages are not `held`, although an older one of their subject is."""
+        rules, kept, found = self.state.traits.rules, set[int](), 0
+        with contextlib.suppress(*_UNREADABLE):
+            for batch in self._batches():
+                absent = set(batch.without(held).sequences)
+                for one in batch.messages(payloads=False):
+                    if one.sequence not in absent:
+                        kept.add(hash(one.subject))
+                    elif hash(one.subject) in kept:
+                        found += not (rules and rules.expired(one, at_ns))
+            return found
+        return None
+
     def _lacks(self, earlier: Stored, at_ns: int) -> Absent | None:
         from ..._snapshot.batch import messages_of, sequences_of  # noqa: PLC0415  few runs need it, and it loads slowly
 
