@@ -6,9 +6,11 @@
 
 import json
 import shutil
+import time
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.timeline import search
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import CLOCKS_NS
 
 from integration import rounds
 from integration.cluster import kit
@@ -404,6 +406,19 @@ def test_a_restore_accepts_no_later_purge(make_server, tmp_path):
     scene.hot_key()
     for _night in range(2):
         assert [one["backup"].split("/")[-2] for one in scene.findings(given_up=given_up)] == [scene.first]
+        scene.night()
+
+
+def test_a_restore_accepts_nothing_once_its_stream_was_lost_again_and_merged(make_server, tmp_path):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.play("delete declare new_key")
+    second = scene.night()["set"]
+    scene.merge()
+    given_up = scene.accepted(21)
+    time.sleep(CLOCKS_NS / 1e9)
+    scene.play("delete declare hot_key night merge")
+    for _night in range(2):
+        assert [one["backup"].split("/")[-2] for one in scene.findings(given_up=given_up)] == [second]
         scene.night()
 
 

@@ -323,6 +323,10 @@ def _covers(confirmed: Accepted, loss: _Loss, now: State | None, *, is_named: bo
         return False
     if now is None:
         return confirmed.last_seq == 0
+    # Merges can make a stream that was created again look like the restored one.
+    created = next((one.previous for one in source.evidence.restores), now.created)
+    if source.protected and not is_named and 0 < then.seen_ns < created:
+        return False
     since = judge(then, now)
     # A stream that was created again since has also lost the messages up to there.
     return not since.is_broken and (since.descends or not confirmed.last_seq)
