@@ -27,6 +27,9 @@ bugfixes:
   - assess - a saved cluster state that began after the backup's first message kept the finding from naming that backup.
   - backup - if restored messages are lost again before their next backup, the set that they came from is protected.
   - restore - an incremental backup whose first message was corrupt on the server no longer fails its verification.
+  - >-
+    backup - a server that cannot remove a corrupt revision of a key deletes later ones at its next start. Their backup set
+    is now protected.
   - assess - a restore no longer counts as accepting a later loss of the same messages.
   - >-
     jetstream_stream_backup, jetstream_account_backup - without sets, a run fails with ``stream_went_back`` for those

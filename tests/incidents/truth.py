@@ -25,7 +25,7 @@ class Message(NamedTuple):
 
 
 Messages = frozenset[Message]
-#: The digest of a key's delete marker.
+#: The digest of a key's delete marker. No other message has an empty payload.
 MARKER = hashlib.sha256(b"").hexdigest()
 # A server expires messages by a timer, and a report takes its time.
 _EXPIRY_MARGIN = 1.5

@@ -25,8 +25,6 @@ from .application import Application, call, read
 from .draws import Case
 from .truth import MARKER, Seen
 
-# Only the delete marker of a key has no payload.
-
 #: After these, the stream is another one even if it has the same messages.
 RESETS = ("delete_stream", "empty_meta_file", "replace")
 

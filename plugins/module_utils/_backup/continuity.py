@@ -156,8 +156,9 @@ async def _with_keys(js: JetStream, stored: Stored, now: State, evidence: Eviden
 
 
 async def _with_absent(js: JetStream, stored: Stored, evidence: Evidence, *, is_replaced: bool) -> Evidence:
-    """Unless the stream was replaced, only a rollback returns revisions that the backup lacks. That takes its end."""
-    name, slots, outlived = stored.state.stream, asyncio.Semaphore(AT_ONCE), t.cast("int | None", 0)
+    """Unless the stream was replaced, it asks only for the subjects after the overlap, which a rollback takes."""
+    name, slots = stored.state.stream, asyncio.Semaphore(AT_ONCE)
+    outlived: int | None = 0
     if not (is_replaced or evidence.restarted or evidence.overlap):
         return evidence
     held = Ranges.span(1, (evidence.overlap or stored.state).last_seq)
