@@ -665,6 +665,19 @@ def test_a_saved_state_hides_no_purge_of_merged_messages(make_server, tmp_path):
     assert scene.doubts(last_picture=str(picture)) == [("S", "merge")]
 
 
+@pytest.mark.parametrize("steps", ["merge", "merge unlogged", "hot_key merge", "hot_key merge unlogged"], ids=named)
+def test_a_merge_of_what_a_saved_state_had_hides_no_loss_of_a_later_backup(make_server, tmp_path, steps):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    (picture := tmp_path / "picture.json").write_text(json.dumps(scene.check()))
+    scene.play("lose_store new_key")
+    later = scene.night()["set"]
+    scene.play(f"purge {steps}")
+    found = [one["backup"].split("/")[-2] for one in scene.findings(last_picture=str(picture))]
+    # With no later message and no log, the stream looks replaced.
+    expected = ([], [("S", "restore")]) if steps == "merge unlogged" else ([later], [])
+    assert (found, scene.doubts(last_picture=str(picture))) == expected
+
+
 def test_a_backup_from_before_a_renumbering_merge_returns_no_duplicates(make_server, tmp_path):
     scene = Scene(make_server(), "directory", tmp_path).begin("S")
     scene.compact(range(10, 15))

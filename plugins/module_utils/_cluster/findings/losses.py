@@ -181,7 +181,10 @@ def find_losses(
             elif now is not None:
                 found.extend(_consumers(now, [one for one in judged if not one.earlier.recovery_point], last_merge))
         unnamed = (one for one in relevant if not (one.earlier.path and one in unaccepted))
-        if cause := next(filter(None, (_doubt(one, now, entries) for one in unnamed)), ""):
+        # Without a log, a replacement looks like a merge after the loss of those messages.
+        replaced = (one for one in judged if one not in relevant and not one.earlier.evidence.restores)
+        fallback = _RESTORED if any(_is_later_loss(one, earlier) for one in replaced) else ""
+        if cause := next(filter(None, (_doubt(one, now, entries) for one in unnamed)), fallback):
             unproven[key] = cause
     return Losses(found, unproven, purged)
 
@@ -228,8 +231,18 @@ def _is_outdated(compared: _Loss, now: State | None, earlier: list[Earlier]) -> 
     pictured = next((one.state for one in earlier if one.proves), None)
     if now is None or pictured is None or source.protected or _differ(pictured, now):
         return False
+    # Only a replacement gives up the messages of a later backup. A merge would have kept them.
+    restores = source.evidence.restores
+    is_replaced = not any(one.is_merge for one in restores) if restores else compared.verdict.is_certain
+    if _is_later_loss(compared, earlier) and not is_replaced:
+        return False
     # An ancestor of a drained stream is the only evidence left.
     return _differ(pictured, source.state) and bool(pictured.messages or judge(source.state, pictured).is_broken)
+
+
+def _is_later_loss(compared: _Loss, earlier: list[Earlier]) -> bool:
+    """Whether the stream lacks messages of a backup that is newer than the saved cluster state."""
+    return compared.verdict.is_loss and any(one.proves and one.taken < compared.earlier.taken for one in earlier)
 
 
 def _differ(one: State, other: State) -> bool:
