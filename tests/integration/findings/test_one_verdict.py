@@ -657,12 +657,26 @@ def test_a_merge_of_an_earlier_recovery_point_is_complete_for_that_point(make_se
     assert (len(scene.contents()), scene.findings()) == (300, [])
 
 
-def test_a_saved_state_hides_no_purge_of_merged_messages(make_server, tmp_path):
-    scene = Scene(make_server(), "directory", tmp_path).begin("S")
-    scene.play("lose_store hot_key night merge")
+@pytest.mark.parametrize("name", ["S", "KV_b"])
+@pytest.mark.parametrize("loss", ["lose_store hot_key", "delete"], ids=named)
+@pytest.mark.parametrize("purge", ["purge", "purge_one_key"])
+def test_a_purge_of_restored_messages_stays_open_after_the_next_backup(make_server, tmp_path, name, loss, purge):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name)
+    scene.play(f"{loss} night merge")
     (picture := tmp_path / "picture.json").write_text(json.dumps(scene.check()))
-    scene.play("purge_one_key night")
-    assert scene.doubts(last_picture=str(picture)) == [("S", "merge")]
+    scene.play(f"{purge} night")
+    if (name, purge) == ("KV_b", "purge_one_key") and "hot_key" in loss:
+        # The busy key has left gaps, so the key can have been deleted and compacted.
+        assert scene.doubts(last_picture=str(picture)) == [("KV_b", "overwrites")]
+        return
+    for _night in range(2):
+        scene.night()
+        findings = scene.findings(last_picture=str(picture))
+        assert ("stream_purged", scene.first) in [(one["id"], one["backup"].split("/")[-2]) for one in findings]
+    for event in scene.open_losses():
+        scene.restore(before=event["recovery_point"], streams=[name], on_conflict="merge")
+    assert scene.original <= scene.contents()
+    assert (scene.findings(), scene.night()["vanished"], scene.open_losses()) == ([], [], [])
 
 
 @pytest.mark.parametrize("steps", ["merge", "merge unlogged", "hot_key merge", "hot_key merge unlogged"], ids=named)

@@ -341,7 +341,10 @@ class Timeline:
                 return False
             # Restored messages can have been purged before the next backup. No other pair of points shows that.
             cause = verdict.hidden_by or ("merge" if verdict.is_loss else "")
-            if cause and cause not in self.ambiguities:
+            if verdict.is_loss and not verdict.wants:
+                if not any(one.kind == "purged" and one.earlier is a for one in self.events):
+                    self._add_purge(a, b, verdict)
+            elif cause and cause not in self.ambiguities:
                 self._add_ambiguity(cause, a, b, verdict.removal.messages)
             return True
 
