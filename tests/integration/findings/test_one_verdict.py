@@ -679,6 +679,37 @@ def test_a_purge_of_restored_messages_stays_open_after_the_next_backup(make_serv
     assert (scene.findings(), scene.night()["vanished"], scene.open_losses()) == ([], [], [])
 
 
+@pytest.mark.parametrize("nights", [0, 1, 2])
+def test_an_accepted_purge_of_restored_messages_stays_accepted(make_server, tmp_path, nights):
+    scene = Scene(make_server(), "directory", tmp_path).begin("S")
+    scene.play("delete night merge purge_one_key")
+    assert [one["id"] for one in scene.findings()] == ["stream_purged"]
+    accepted = scene.accepted_by_assess()
+    scene.play("night " * nights)
+    assert scene.findings(given_up=accepted) == []
+    scene.purge()
+    assert {one["id"] for one in scene.findings(given_up=accepted)} == {"stream_purged"}
+
+
+@pytest.mark.parametrize(
+    ("name", "steps"),
+    [
+        ("KV_b", "lose_store hot_key night lose_store new_key night lose_store hot_key hot_key hot_key"),
+        ("KV_b", "purge_one_key night lose_store new_key"),
+        ("S", "purge night new_key night lose_store hot_key"),
+        ("S", "purge_one_key night delete"),
+    ],
+    ids=named,
+)
+def test_a_certain_loss_hides_no_earlier_possible_one(make_server, tmp_path, name, steps):
+    scene = Scene(make_server(), "directory", tmp_path).begin(name)
+    scene.play(steps)
+    for one in scene.findings():
+        scene.restore(set=one["backup"].split("/")[-2], streams=[name], on_conflict=one["on_conflict"])
+    assert scene.original <= scene.contents()
+    assert scene.findings() == []
+
+
 @pytest.mark.parametrize("steps", ["merge", "merge unlogged", "hot_key merge", "hot_key merge unlogged"], ids=named)
 def test_a_merge_of_what_a_saved_state_had_hides_no_loss_of_a_later_backup(make_server, tmp_path, steps):
     scene = Scene(make_server(), "directory", tmp_path).begin("S")

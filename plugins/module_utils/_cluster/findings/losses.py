@@ -168,11 +168,13 @@ def find_losses(
         unaccepted = [loss for loss in losses if not _is_accepted(loss, now, entries)]
         if certain := [one for one in unaccepted if _is_certain(one, now)]:
             groups = _by_incarnation(certain) if now is None or now.traits.mergeable else [certain]
+            advised = [_best_backup(now, group, losses, older, at_ns) for group in groups]
+            others = [one for one in unaccepted if one not in certain and _needs_own_merge(one.earlier, now, advised)]
             # A replacement would undo the restore before it, or discard what an interrupted merge has saved.
-            merges = len(groups) > 1 or key in unfinished or any(one.earlier.bypassed for one in certain)
-            for group in groups:
-                backup = _best_backup(now, group, losses, older, at_ns)
+            merges = len(groups) + len(others) > 1 or key in unfinished or any(one.earlier.bypassed for one in certain)
+            for group, backup in zip(groups, advised):
                 found.append(_finding(now, group, backup, unlisted, accounts, compared=compared, merges=merges))
+            found += [] if key in unfinished else _possible_losses(now, others, losses, older, accounts)
         else:
             found += [] if key in unfinished else _possible_losses(now, unaccepted, losses, older, accounts)
             current = (one for one in relevant if not one.earlier.recovery_point)
@@ -187,6 +189,11 @@ def find_losses(
         if cause := next(filter(None, (_doubt(one, now, entries) for one in unnamed)), fallback):
             unproven[key] = cause
     return Losses(found, unproven, purged)
+
+
+def _needs_own_merge(source: Earlier, now: State | None, advised: t.Sequence[Earlier | None]) -> bool:
+    """Whether a backup with a possible loss can be merged in addition to those that are `advised` for certain ones."""
+    return bool(source.path) and source not in advised and (now or source.state).traits.mergeable
 
 
 def _doubt(compared: _Loss, now: State | None, entries: t.Sequence[Accepted]) -> str:
@@ -206,6 +213,9 @@ def _doubt(compared: _Loss, now: State | None, entries: t.Sequence[Accepted]) ->
 def _extent_since(loss: _Loss, time: float) -> int:
     """The extent of a backup's loss, if it can be later than the time. Only a purge counts less than all messages."""
     earlier, verdict = loss
+    was_restored = any(one.complete for one in earlier.evidence.restores)
+    if was_restored and verdict.kind is Kind.PURGED and earlier.evidence.known not in (None, Kind.PURGED):
+        return verdict.extent  # the purge is later than the loss that backups show
     if not earlier.path or ((earlier.recovery_point or earlier.protected) and earlier.lost_by <= time):
         return 0
     if earlier.recovery_point and (earlier.extent or verdict.kind is Kind.PURGED):
@@ -380,7 +390,7 @@ def _possible_loss(now: State | None, loss: _Loss, backup: Earlier | None, accou
     remedy = f"If this was intentional, accept the loss: {accept}."
     if backup is None:
         return Finding(possible.id, WARNING, (label,), f"{possible.detail} No backup contains them.", remedy)
-    how = "merge" if now and now.traits.mergeable else verdict.on_conflict
+    how = "merge" if (now or backup.state).traits.mergeable else verdict.on_conflict
     (restore,) = commands.restore_from(
         {backup.path: how}, accounts.for_command(backup.state.account), backup.recovery_point
     )
