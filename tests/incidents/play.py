@@ -41,6 +41,7 @@ class Play:
         self.judge = Judge(self._truth, self._label)
         #: The last report of each tool, unless the stream has changed since.
         self._said: dict[str, Report] = {}
+        self._set_before_incident = ""
 
     def step(self, step: Step) -> None:
         name, options = step.name, step.options
@@ -74,7 +75,7 @@ class Play:
         self._truth.traffic(seen, purged)
 
     def _incident(self, name: str, writes: int = 0, hot: bool = False) -> None:
-        existed = self._truth.live.exists
+        existed, self._set_before_incident = self._truth.live.exists, next(reversed(self._truth.sets), "")
         if name != "replace":
             getattr(self.world, name)()
         elif self._truth.sets:
@@ -216,7 +217,12 @@ class Play:
         for one in truth.corrupt():  # a merge takes the server's word that it has the message
             wanted.pop(one, None)
         undone = self.judge.undo("restore", wanted, destroyed, last["sentence"])
-        if undone and not (part or copy or truth.restorable()):
+        is_whole = undone and not (part or copy or truth.restorable())
+        if is_whole and self._set_before_incident in truth.sets and name < self._set_before_incident:
+            # Later values have replaced all that this set could return. Only its merge can show that to the tools.
+            destroyed, last = self._run_restores([{**variables, "restore_set": self._set_before_incident}])
+            undone = self.judge.undo("restore", wanted, destroyed, last["sentence"])
+        if is_whole and undone:
             truth.undone()
         else:
             truth.incidents.append("restore")
