@@ -165,7 +165,7 @@ async def note_restore(job: RestoreJob, *, replaced: bool) -> None:
         return
     with contextlib.suppress(OSError, NatsError, StoreError):
         turns_over = is_queue(backup.config) or Rules.of(backup.config).max_msgs_per_subject > 0
-        is_ambiguous = set_of(backup) and (replaced or state_of(backup.manifest).has_gaps)
+        is_ambiguous = (replaced or state_of(backup.manifest).has_gaps) and set_of(backup)
         has_news = backup.state.messages and (turns_over or is_ambiguous)
         is_needed = job.name == backup.stream and (has_news or await is_protected(job))
         if not (is_needed or (backup.format == "V2" and job.name in job.target.sourced)):
