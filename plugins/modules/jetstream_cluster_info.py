@@ -199,7 +199,7 @@ unproven:
   version_added: 1.4.0
 purges:
   description:
-    - The streams that lack messages of their newest backup, also if O(given_up) accepts that.
+    - The live streams that lack messages of their newest backup, also if O(given_up) accepts that.
     - Each has C(account), C(stream) and C(count), the number of purged messages or keys. For any other loss, it counts all
       messages of the backup.
   returned: success

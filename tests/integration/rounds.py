@@ -289,7 +289,10 @@ def go_round(endpoint: Endpoint, target: Endpoint, path: Path, which: Any = "all
         one.said[step] = restore_account(target, path, check="check" in step)
         if oracle.stream_names(target) != streams:
             one.wrote.append(step)
-        assert tree(path.parent) == files, step
+        # The restore of a queue or a bucket leaves its record beside the backup.
+        found = tree(path.parent)
+        logs = [name for name in found.keys() - files.keys() if step == "restore" and name.endswith("/merges.json")]
+        assert found == {**files, **{name: found[name] for name in logs}}, step
     one.after = oracle.picture(target)
     return one
 

@@ -49,7 +49,7 @@ def prune(path: Path, check: bool = False, **options: Any) -> dict[str, Any]:
 
 
 def sets(path: Path) -> list[str]:
-    return sorted(entry.name for entry in path.iterdir() if entry.is_dir() and not entry.is_symlink())
+    return sorted({entry.name for entry in path.iterdir() if entry.is_dir() and not entry.is_symlink()} - {"merges"})
 
 
 def about(path: Path, name: str) -> dict[str, Any]:

@@ -48,7 +48,7 @@ def test_the_last_set_is_enough(history: History, tmp_path: Path) -> None:
     """All older sets are gone, as after a prune."""
     path = tmp_path / "APP"
     shutil.copytree(history.path, path, symlinks=True)
-    *old, _newest = sorted(one for one in path.iterdir() if one.is_dir() and not one.is_symlink())
+    *old, _newest = sorted(path.glob("2*Z"))
     for one in old:
         shutil.rmtree(one)
         one.with_name(f"{one.name}.json").unlink()

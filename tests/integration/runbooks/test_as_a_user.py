@@ -138,6 +138,7 @@ def test_the_defaults_need_no_root(user, work, stocked):
 @pytest.mark.parametrize("has_later_backup", [False, True])
 def test_a_purge_is_reported_and_the_printed_command_undoes_it(user, work, stocked, has_later_backup):
     logins = {"jetstream_system": stocked.connection("sys"), "jetstream_repository": "backups"}
+    logins["jetstream_reports"] = "reports"  # the user's other tests must not see this server's saved state
     logins["jetstream_accounts"] = [{"name": "APP", **stocked.connection("app")}]
     (work / "inventory.yml").write_text(json.dumps({"all": {"vars": logins}}))
     before, environment = oracle.dump(stocked, "PLAIN"), {"ANSIBLE_INVENTORY": "inventory.yml", **login(stocked)}

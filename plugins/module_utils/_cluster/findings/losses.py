@@ -116,7 +116,7 @@ class _Named(t.NamedTuple):
 class Losses(t.NamedTuple):
     """`unproven`: the streams that can have lost messages which no finding names, each with the cause.
 
-    `purged`: the extent of the loss since each stream's newest backup, accepted or not.
+    `purged`: the extent of the loss since each live stream's newest backup, accepted or not.
     """
 
     findings: list[Finding]
@@ -162,7 +162,7 @@ def find_losses(
         judged = [_Loss(one, judge(one.state, now, one.evidence._replace(at_ns=at_ns))) for one in earlier]
         relevant = [one for one in judged if not _is_outdated(one, now, earlier)]
         losses = [one for one in relevant if one.verdict.is_loss or one.earlier.is_rough]
-        if extent := max((_extent_since(one, math.inf) for one in losses), default=0):
+        if now and (extent := max((_extent_since(one, math.inf) for one in losses), default=0)):
             purged[key] = extent
         entries = confirmed.get(key, ())
         unaccepted = [loss for loss in losses if not _is_accepted(loss, now, entries)]
