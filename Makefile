@@ -95,13 +95,13 @@ test-cores: venv ## a smoke test on every supported ansible-core (CORES='2.16 2.
 test-network: venv ## partitions and lost packets, in network namespaces
 	@for program in ip nft unshare nsenter; do command -v $$program >/dev/null || \
 	  { echo "$$program is missing. Install iproute2, nftables and util-linux."; exit 1; }; done
-	@$(RUN) -m servers.binaries 2.15.3 cli >/dev/null
+	@$(RUN) -m servers.binaries 2.15.4 cli >/dev/null
 	@unshare --map-root-user --net $(VENV)/bin/python -m pytest tests/chaos/test_network.py $(PYTEST_ARGS)
 
 test-kubernetes: venv ## the runbooks on a real API server of Kubernetes, which micromamba installs (PYTEST_ARGS adds arguments)
 	@python="$$($(PYTHONS))" && "$$python" tests/tools/environment.py .cache/venv-kubernetes tests/requirements/kubernetes.txt
 	@$(RUN) -m k8s.programs
-	@$(RUN) -m servers.binaries 2.15.3 2.14.10 >/dev/null
+	@$(RUN) -m servers.binaries 2.15.4 2.14.11 >/dev/null
 	@$(RUN) -m pytest tests/k8s -n 2 $(PYTEST_ARGS)
 
 test-main: venv ## a smoke test with nats-server from its main branch (REF=latest takes another one)

@@ -28,6 +28,6 @@ additional_build_files:
 additional_build_steps:
   append_final:
     # For the drill, and for the disk of a dead server.
-    - COPY --from=docker.io/library/nats:2.15.3 /nats-server /usr/local/bin/nats-server
+    - COPY --from=docker.io/library/nats:2.15.4 /nats-server /usr/local/bin/nats-server
     # Optional accelerators. A requirements file cannot skip a library that has no wheel for the image.
     - RUN for name in cramjam numba; do $PYCMD -m pip install --no-cache-dir --only-binary=':all:' $name || echo "Skipped $name"; done

@@ -24,7 +24,7 @@ from servers.object_store import ObjectStore
 
 KEYS = int(os.environ.get("BENCH_KEYS", "1000000"))
 #: Servers that write V2 and V1 snapshots.
-VERSIONS = ("2.15.3", "2.14.10")
+VERSIONS = ("2.15.4", "2.14.11")
 _RATE = 100
 
 

@@ -22,7 +22,7 @@ from servers.ansible import COLLECTION
 from servers.binaries import nats_server
 
 #: The server version that writes each snapshot format.
-FORMATS = {"V2": Options().version, "V1": "2.14.10"}
+FORMATS = {"V2": Options().version, "V1": "2.14.11"}
 # A backup host compiles the kernels once, not for each run.
 _COMPILE = f"from ansible_collections.{COLLECTION}.plugins.module_utils._snapshot.check.engine import *; accelerated()"
 EVENTS = {"name": "EVENTS", "subjects": ["events.>"]}

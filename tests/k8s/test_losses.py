@@ -44,7 +44,7 @@ def fits(ran):
     return ran
 
 
-@pytest.mark.parametrize(("version", "loss"), [("2.15.3", "lose_node"), ("2.14.10", "lose_volume")])
+@pytest.mark.parametrize(("version", "loss"), [("2.15.4", "lose_node"), ("2.14.11", "lose_volume")])
 def test_node_loss(install, plane, version, loss):
     pods, app, runbooks = install(version=version)
     before_the_loss(pods, app, runbooks)
@@ -70,7 +70,7 @@ def test_node_loss(install, plane, version, loss):
     assert (again.code, again.report["outcome"], again.recap["changed"]) == (0, "nothing_to_do", 0), again.output
 
 
-@pytest.mark.parametrize("version", ["2.15.3", "2.14.10"])
+@pytest.mark.parametrize("version", ["2.15.4", "2.14.11"])
 def test_quorum_loss(install, version):
     pods, app, runbooks = install(version=version)
     before_the_loss(pods, app, runbooks)
@@ -78,7 +78,7 @@ def test_quorum_loss(install, version):
     pods.lose_volume("nats-1")
     pods.lose_node("nats-2")
     # Without a rescue, nothing keeps a publisher away from a stream that comes back empty.
-    app.publish_to(*(["ONE"] if version == "2.15.3" else []))
+    app.publish_to(*(["ONE"] if version == "2.15.4" else []))
     planned = fits(runbooks.paste(fits(runbooks.run("assess")).report["next"][0]))
     assert (planned.code, planned.report["outcome"], pods.held()) == (0, "planned", []), planned.output
     run = runbooks.start("quorum_loss", quorum_loss_dead=dead, quorum_loss_confirm_dead=dead)

@@ -32,7 +32,7 @@ from servers.sites import Sites
 from servers.tenants import Deployment
 
 #: The servers that write each format of snapshots.
-LINES = {"v1": "2.12.15", "v2": Options().version if Options().line >= (2, 15) else "2.15.3"}
+LINES = {"v1": "2.12.15", "v2": Options().version if Options().line >= (2, 15) else "2.15.4"}
 #: Programs decide on the values of these. Of all others, only the type is kept.
 _VERDICTS = ("changed", "error", "failed", "format", "outcome", "passed", "schema", "status", "valid", "verb")
 _OF_ANSIBLE = ("invocation", "warnings", "deprecations", "exception", "diff")

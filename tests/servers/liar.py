@@ -20,7 +20,7 @@ Script = Callable[["Talk", str, str, Any], Answer]
 INFO: dict[str, Any] = {
     "server_id": "NLIAR",
     "server_name": "liar",
-    "version": "2.15.3",
+    "version": "2.15.4",
     "proto": 1,
     "host": "127.0.0.1",
     "headers": True,

@@ -122,7 +122,7 @@ ci:
   - integration/archive/test_lost_commits.py::test_a_lost_set_is_reported_and_keeps_its_data[1]
   - integration/archive/test_one_damaged_object.py::test_a_journal_survives_the_loss_of_its_head[0]
   - integration/archive/test_open_readers.py::test_a_restored_stream_with_the_same_sequences
-  - integration/archive/test_open_readers.py::test_an_interval_costs_one_request[2.15.3]
+  - integration/archive/test_open_readers.py::test_an_interval_costs_one_request[2.15.4]
   # A user who is not root, the newest ansible-core, and runs that must not succeed.
   - integration/runbooks/test_as_a_user.py::test_backups_with_relative_paths_outlive_an_upgrade
   - integration/versions/test_secrets_on_cores.py::test_modules[2.22-installed]
@@ -133,8 +133,8 @@ ci:
   # From a purge to its undo, and exports against the nats CLI.
   - integration/runbooks/test_role_history.py::test_the_readme_leads_from_a_purge_to_its_undo
   - integration/reading/test_jetstream_backup_messages.py::test_each_filter_agrees_with_nats_backup_edit
-  - integration/reading/test_timeline.py::test_a_purge_stands_out_from_them[2.15.3]
-  - integration/reading/test_jetstream_backup_messages.py::test_a_line_is_the_response_of_the_server[2.15.3]
+  - integration/reading/test_timeline.py::test_a_purge_stands_out_from_them[2.15.4]
+  - integration/reading/test_jetstream_backup_messages.py::test_a_line_is_the_response_of_the_server[2.15.4]
   # Clusters and sites.
   - integration/findings/test_stalled_sourcing.py
   - integration/cluster/test_stale_survivor.py
@@ -142,7 +142,7 @@ ci:
   - integration/site/test_fence.py
   - integration/site/test_declarations_after_moves.py::test_settings_that_a_mirror_lacks_and_notes_of_earlier_releases
   - integration/site/test_queue_readers.py::test_consumers_that_replay_at_the_original_pace_are_named
-  - integration/site/test_declarations_after_moves.py::test_consumers_keep_their_deliver_policies_and_positions[2.15.3-1]
+  - integration/site/test_declarations_after_moves.py::test_consumers_keep_their_deliver_policies_and_positions[2.15.4-1]
   # Regression tests for data loss.
   - integration/connection/test_account_limits.py::test_a_site_without_a_free_connection_is_alive
   - integration/chaos/test_sample.py::test_each_module_that_changes_something_has_a_scene
@@ -154,13 +154,13 @@ ci:
   - integration/findings/test_one_verdict.py::test_a_loss_is_reported_until_it_is_undone[JOBS-delete-night-part-stream_incomplete-True-full]
   - integration/findings/test_one_verdict.py::test_messages_that_a_rollback_returns_make_up_for_no_lost_ones[JOBS-loss_unproven]
   - integration/backup/test_last_good_copy.py
-  - integration/backup/test_busy_buckets.py::test_overwritten_keys_are_in_the_backup[2.15.3]
-  - integration/backup/test_busy_buckets.py::test_a_user_who_may_only_take_snapshots[2.15.3-1-directory]
+  - integration/backup/test_busy_buckets.py::test_overwritten_keys_are_in_the_backup[2.15.4]
+  - integration/backup/test_busy_buckets.py::test_a_user_who_may_only_take_snapshots[2.15.4-1-directory]
   - integration/backup/test_corrupt_messages.py::test_each_corrupt_message_keeps_its_last_backup[directory]
   - integration/backup/test_corrupt_messages.py::test_a_purge_across_a_corrupt_message
-  - integration/backup/test_corrupt_messages.py::test_a_key_restore_prunes_nothing_by_a_suspect_backup[2.15.3]
-  - integration/backup/test_damaged_chains.py::test_a_chain_that_verifies_restores[gap-2.15.3]
-  - integration/backup/test_damaged_chains.py::test_a_chain_that_verifies_restores[gap-2.14.10]
+  - integration/backup/test_corrupt_messages.py::test_a_key_restore_prunes_nothing_by_a_suspect_backup[2.15.4]
+  - integration/backup/test_damaged_chains.py::test_a_chain_that_verifies_restores[gap-2.15.4]
+  - integration/backup/test_damaged_chains.py::test_a_chain_that_verifies_restores[gap-2.14.11]
   - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[info-1-directory]
   - integration/backup/test_retention_contract.py::test_damage_is_replaced_and_pushes_out_no_intact_set[drill-1-encrypted]
   - integration/backup/test_retention_contract.py::test_a_key_that_opens_no_data_is_no_damage

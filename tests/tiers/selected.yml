@@ -53,8 +53,8 @@ quick:
 - integration/connection/test_leafnode_sizes.py::test_messages_of_every_size
 - integration/connection/test_leafnode_sizes.py::test_sites_that_have_only_the_link[workqueue]
 - integration/connection/test_local_server.py::test_a_place_that_does_not_do
-- 'integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[[ $1 = --version ] && echo nats-server: v2.15.3 || exec sleep 60-server_failed-not ready]'
-- 'integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[[ $1 = --version ] && echo nats-server: v2.15.3 || { echo broken disk; exit 3; }-server_failed-broken]'
+- 'integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[[ $1 = --version ] && echo nats-server: v2.15.4 || exec sleep 60-server_failed-not ready]'
+- 'integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[[ $1 = --version ] && echo nats-server: v2.15.4 || { echo broken disk; exit 3; }-server_failed-broken]'
 - integration/connection/test_local_server.py::test_a_server_that_cannot_be_had[echo something else-server_binary---version.*something else]
 - integration/connection/test_local_server.py::test_a_server_that_outlived_its_run_is_ended
 - integration/connection/test_local_server.py::test_a_shell_watches_where_the_kernel_does_not
@@ -272,7 +272,7 @@ ci:
 - integration/backup/test_consistent.py::test_streams_that_are_left_out
 - integration/backup/test_consumer_settings.py::test_a_queue_that_has_refused_a_consumer_in_a_cluster
 - integration/backup/test_damage.py::test_a_quick_backup_of_a_large_stream_is_found_out_later
-- integration/backup/test_damage.py::test_sequences_that_no_server_keeps[9223372036854775805-2.15.3]
+- integration/backup/test_damage.py::test_sequences_that_no_server_keeps[9223372036854775805-2.15.4]
 - integration/backup/test_faults_backup.py::test_disk_full[middle-V2]
 - integration/backup/test_full_instead.py::test_a_chain_ends_by_count_or_size[25KiB-increments1]
 - integration/backup/test_full_instead.py::test_a_cheaper_snapshot_is_only_a_note
@@ -316,24 +316,24 @@ ci:
 - integration/restore/test_jetstream_kv_restore.py::test_a_write_that_came_and_went_between_two_increments_is_named_as_unknown
 - integration/restore/test_jetstream_kv_restore.py::test_backups_of_other_streams_and_damaged_ones
 - integration/restore/test_jetstream_kv_restore.py::test_only_the_chosen_keys_change
-- integration/restore/test_jetstream_salvage.py::test_an_encrypted_store_needs_its_key[2.15.3]
+- integration/restore/test_jetstream_salvage.py::test_an_encrypted_store_needs_its_key[2.15.4]
 - integration/restore/test_merge.py::test_a_server_that_reads_only_v1
 - integration/restore/test_merge.py::test_the_jobs_of_a_queue_come_back_once[V2-created again-interest]
 - integration/restore/test_missing_messages.py::test_the_data_of_an_object_goes_only_with_the_object
 - integration/restore/test_restore_limits.py::test_prediction_is_what_the_server_does[the-old-stream-leaves-the-server-too-little]
 - integration/restore/test_safety_backup.py::test_connection_lost_for_good[V1]
-- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.12.15-options5-'a.>.b']
-- 'integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.15.3-options0-until: 0]'
-- integration/restore/test_selective_restore.py::test_bad_options[2.15.3-to-2.15.3-options3-since (9)]
-- integration/restore/test_selective_restore.py::test_consumers_of_a_converted_backup[2.15.3-to-2.12.15]
+- integration/restore/test_selective_restore.py::test_bad_options[2.15.4-to-2.12.15-options5-'a.>.b']
+- 'integration/restore/test_selective_restore.py::test_bad_options[2.15.4-to-2.15.4-options0-until: 0]'
+- integration/restore/test_selective_restore.py::test_bad_options[2.15.4-to-2.15.4-options3-since (9)]
+- integration/restore/test_selective_restore.py::test_consumers_of_a_converted_backup[2.15.4-to-2.12.15]
 - integration/restore/test_whole_streams.py::test_a_job_that_one_gave_up_and_another_still_needs[newest-increment]
 - integration/site/test_deletions_between_sites.py::test_without_the_right_to_delete_a_switch_refuses_and_a_failover_warns
 - integration/site/test_one_origin.py::test_a_failback_that_broke_off_leaves_the_live_stream_alone[deleted]
 - integration/site/test_one_origin.py::test_a_rejoin_that_broke_off_still_tells_the_split_brain
-- integration/site/test_promoted_sources.py::test_a_last_message_that_no_mirror_ever_got[ORDERS-True-2.14.10]
-- integration/site/test_promoted_sources.py::test_an_interest_stream_keeps_what_only_its_copy_wants[2.14.10]
-- integration/site/test_promoted_sources.py::test_copies_that_went_before_a_sync_that_could_not_prove_the_position[2.14.10]
-- integration/site/test_promoted_sources.py::test_jobs_that_only_a_copy_took_are_finished[workqueue-failover-2.14.10]
+- integration/site/test_promoted_sources.py::test_a_last_message_that_no_mirror_ever_got[ORDERS-True-2.14.11]
+- integration/site/test_promoted_sources.py::test_an_interest_stream_keeps_what_only_its_copy_wants[2.14.11]
+- integration/site/test_promoted_sources.py::test_copies_that_went_before_a_sync_that_could_not_prove_the_position[2.14.11]
+- integration/site/test_promoted_sources.py::test_jobs_that_only_a_copy_took_are_finished[workqueue-failover-2.14.11]
 - integration/state/test_consumer_plans.py::test_a_run_killed_anywhere_is_continued_by_the_next[True-interest]
 - integration/state/test_jetstream_account_export.py::test_buckets_are_buckets
 - integration/state/test_jetstream_account_export.py::test_one_file_for_each_stream

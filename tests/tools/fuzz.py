@@ -105,7 +105,7 @@ def make(rng: random.Random, root: Path, known: list[tuple[Path, bytes]]) -> lis
             (stream / "manifest.json").write_bytes(manifest.dump())
             note = {"identity": manifest.digest, "time": "2026-11-22T10:16:00Z"}
             checked = {**note, "valid": True, "problems": [], "engine": "python"}
-            drilled = {**note, "status": "identical", "seconds": 1.0, "messages": 1, "server": "2.15.3"}
+            drilled = {**note, "status": "identical", "seconds": 1.0, "messages": 1, "server": "2.15.4"}
             (stream / "checked.json").write_text(json.dumps(checked))
             (stream / "drill.json").write_text(json.dumps(drilled))
             members[name] = setfile.Member("current", manifest.digest)
@@ -131,7 +131,7 @@ def _manifest(stream: Path, data: str, kind: str, body: dict[str, Any]) -> Manif
         created="2026-11-01T00:00:00Z",
         consumers=(),
         with_consumers=True,
-        server={"version": "2.15.3"},
+        server={"version": "2.15.4"},
         started_at="2026-11-22T10:15:00Z",
         finished_at="2026-11-22T10:15:01Z",
         verified="quick",

@@ -13,7 +13,7 @@ from tools import checkout, steps, tests
 from tools.steps import Step, tool
 
 #: Built beforehand, because a compiler beside a cluster starves its elections.
-CI_SERVERS = ("2.12.15", "2.14.10", LINES[-1])
+CI_SERVERS = ("2.12.15", "2.14.11", LINES[-1])
 #: A diskless host on S3, a directory and an off-site copy, until the recovery window has begun to move.
 LIFETIME = ("--seed", "3", "15", "22", "--days", "10")
 #: Purges and a merge in an aged bucket, a recreated bucket and its prune, an unloadable stream, and a cluster.

@@ -14,7 +14,7 @@ from .losses import LOSSES
 from .picture import is_queue, origins
 from .verbs import VERBS
 
-VERSIONS = ("2.12.15", "2.14.10", "2.15.3")
+VERSIONS = ("2.12.15", "2.14.11", "2.15.4")
 
 
 class Story:

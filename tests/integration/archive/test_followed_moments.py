@@ -23,7 +23,7 @@ from servers.oracle import Cli
 @pytest.fixture(scope="module")
 def history(tmp_path_factory: pytest.TempPathFactory) -> Iterator[History]:
     """A nightly set, then an archive. Only BUSY changes after the last moment, and the sets around it are gone."""
-    with Server(Options(version="2.15.3")) as server:
+    with Server(Options(version="2.15.4")) as server:
         one = History(server, tmp_path_factory.mktemp("followed") / "APP")
         rounds.create_streams(server, ["BUSY", "QUIET", "RENEWED", "IDLE"])
         for name in ("BUSY", "QUIET", "IDLE"):

@@ -155,7 +155,7 @@ def test_a_stream_that_goes_back_after_the_list_of_an_interval(make_server: Make
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("version", ["2.10.29", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.15.4"])
 def test_a_lost_leader_and_then_everything(make_cluster: MakeCluster, tmp_path: Path, version: str) -> None:
     """The archive goes on over another server. When all are gone, only what came after its last moment is missing."""
     cluster, path = make_cluster(version=version, size=3), tmp_path / "APP"
@@ -176,7 +176,7 @@ def test_a_lost_leader_and_then_everything(make_cluster: MakeCluster, tmp_path: 
     assert result["increments"] > 1
     last = archived(path, "ORDERS")
     assert last >= known
-    with Server(Options(version="2.15.3")) as other:
+    with Server(Options(version="2.15.4")) as other:
         restore_account(other, path, set="latest", replicas=1)
         found = {message.seq: message.sha256 for message in oracle.dump(other, "ORDERS")}
     sent = {sequence: hashlib.sha256(payload).hexdigest() for sequence, payload in publisher.acknowledged.items()}

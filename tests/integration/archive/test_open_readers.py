@@ -22,7 +22,7 @@ from servers import oracle
 from servers.fixtures import MakeCluster, MakeServer
 from servers.server import Endpoint
 
-VERSIONS = ["2.10.29", "2.12.15", "2.15.3"]
+VERSIONS = ["2.10.29", "2.12.15", "2.15.4"]
 
 
 class Intervals:

@@ -23,7 +23,7 @@ from servers.gate import Gate, Message
 from servers.oracle import Cli
 from servers.server import Endpoint
 
-V2, V1 = "2.15.3", "2.14.10"
+V2, V1 = "2.15.4", "2.14.11"
 BUCKET = {"max_msgs_per_subject": 1, "allow_direct": True, "allow_rollup_hdrs": True, "discard": "new"}
 # The server has not read the last keys when the backup pauses: it compresses and sends some megabytes ahead.
 KEYS, SIZE = 1000, 20_000

@@ -15,7 +15,7 @@ from servers.ansible import run_module
 @pytest.mark.parametrize("retention", ["workqueue", "interest"])
 def test_a_queue_whose_only_consumer_is_in_memory(make_server, tmp_path, retention):
     # Before 2.15, the archive has no such consumer.
-    server = make_server(version="2.14.10")
+    server = make_server(version="2.14.11")
     rounds.create_stream(server, "Q", retention=retention)
     config = {"durable_name": "w", "ack_policy": "explicit", "mem_storage": True}
     oracle.ask(server, "CONSUMER.CREATE.Q.w", {"stream_name": "Q", "config": config})
@@ -39,7 +39,7 @@ def test_a_stream_that_limits_pending_messages_gets_increments_and_drills(make_s
 
 
 def test_a_queue_that_has_refused_a_consumer_in_a_cluster(make_cluster, tmp_path):
-    cluster = make_cluster(version="2.15.3")
+    cluster = make_cluster(version="2.15.4")
     rounds.create_stream(cluster, "Q", retention="workqueue", num_replicas=3)
     rounds.create_consumers(cluster, "Q", ["w"])
     rounds.publish(cluster, "Q.a", b"1", b"2", b"3")

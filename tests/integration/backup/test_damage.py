@@ -19,7 +19,7 @@ from servers import Server, oracle, wait_for
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
 
-LINES = ("2.15.3", "2.14.10", "2.12.15")
+LINES = ("2.15.4", "2.14.11", "2.12.15")
 
 
 def fill(server: Server, count: int, *, size: int = 100, small: Any = (), **config: Any) -> None:
@@ -134,14 +134,14 @@ def test_a_flipped_bit_makes_the_backup_suspect(make_server: MakeServer, tmp_pat
 
 def test_a_quick_backup_of_a_large_stream_is_found_out_later(make_server: MakeServer, tmp_path: Path) -> None:
     """The loss is too small to show in the size. The restore does not fail for it, and says what a full check says."""
-    server = make_server(version="2.15.3")
+    server = make_server(version="2.15.4")
     fill(server, 600, size=2000, small=(1, 300, 600))
     server.stop()
     flip(server, 1, 300, 600)
     server.start()
     result = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
     assert "suspect" not in result
-    other = make_server(version="2.15.3")
+    other = make_server(version="2.15.4")
     for status in ("created", "unchanged"):
         restored = rounds.restore_stream(other, tmp_path / "ONE")
         assert (restored["status"], restored["messages"]) == (status, 597)
@@ -161,7 +161,7 @@ def test_a_quick_backup_of_a_large_stream_is_found_out_later(make_server: MakeSe
 @pytest.mark.parametrize("damaged", [True, False])
 def test_publishers_and_deletions_are_no_damage(make_server: MakeServer, tmp_path: Path, damaged: bool) -> None:
     """While others publish and delete, damage is still proven, and no deleted message counts as missing."""
-    server = make_server(version="2.15.3")
+    server = make_server(version="2.15.4")
     fill(server, 800, size=2000)
     if damaged:
         server.stop()
@@ -202,7 +202,7 @@ def test_publishers_and_deletions_are_no_damage(make_server: MakeServer, tmp_pat
 
 def test_messages_that_go_by_themselves_are_no_damage(make_server: MakeServer, tmp_path: Path) -> None:
     """A stream at its limits and one whose messages expire, both in motion."""
-    server = make_server(version="2.15.3")
+    server = make_server(version="2.15.4")
     rounds.ask(server, "STREAM.CREATE.TOP", {"name": "TOP", "subjects": ["top.>"], "max_msgs": 50})
     old = {"name": "OLD", "subjects": ["old.>"], "max_age": 10**9, "duplicate_window": 10**9}
     rounds.ask(server, "STREAM.CREATE.OLD", old)
@@ -266,7 +266,7 @@ def test_sequences_that_no_server_keeps(make_server: MakeServer, tmp_path: Path,
 
 
 def test_retention_keeps_the_set_before(make_server: MakeServer, tmp_path: Path) -> None:
-    server = make_server(version="2.15.3")
+    server = make_server(version="2.15.4")
     fill(server, 300)
     place = tmp_path / "APP"
 

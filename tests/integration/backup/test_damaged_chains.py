@@ -19,7 +19,7 @@ from servers import Server, oracle, wait_for
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
 
-V2, V1 = "2.15.3", "2.14.10"
+V2, V1 = "2.15.4", "2.14.11"
 COUNT, FLIPPED = 600, 300
 INCREMENTAL = {"sets": True, "mode": "incremental"}
 both = pytest.mark.parametrize("version", [V2, V1])

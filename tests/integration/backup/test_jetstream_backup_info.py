@@ -20,7 +20,7 @@ from servers.samples import make_streams
 MODULE = "natsops.jetstream.jetstream_backup_info"
 
 
-@pytest.fixture(scope="module", params=["2.14.10", "2.15.3"], ids=["V1", "V2"])
+@pytest.fixture(scope="module", params=["2.14.11", "2.15.4"], ids=["V1", "V2"])
 def made(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The backup of an account; its server is gone."""
     path = tmp_path_factory.mktemp("made") / "APP"

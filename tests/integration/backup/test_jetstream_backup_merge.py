@@ -18,7 +18,7 @@ from servers.ansible import run_module
 from servers.oracle import Cli
 
 
-@pytest.fixture(scope="module", params=["2.12.15", "2.15.3"], ids=["V1", "V2"])
+@pytest.fixture(scope="module", params=["2.12.15", "2.15.4"], ids=["V1", "V2"])
 def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[History]:
     with Server(Options(version=request.param)) as server:
         yield make_history(server, tmp_path_factory.mktemp("merge") / "APP")

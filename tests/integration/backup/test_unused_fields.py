@@ -14,7 +14,7 @@ from servers import Options, Server, oracle
 from servers.ansible import run_module
 
 BACKUP, RESTORE = "jetstream_stream_backup", "jetstream_stream_restore"
-NEWER, OLDER = "2.14.10", "2.10.29"
+NEWER, OLDER = "2.14.11", "2.10.29"
 ZERO_TIME = "0001-01-01T00:00:00Z"
 
 

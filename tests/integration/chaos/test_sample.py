@@ -69,7 +69,7 @@ def test_nothing_is_lost_doubled_or_left(case: str, server_version: str) -> None
     [*FOUND.strip().splitlines(), *(pytest.param(one, marks=pytest.mark.slow) for one in SLOW.strip().splitlines())],
 )
 def test_faults_that_were_found(case: str) -> None:
-    assert play(Case(*case.split()), "2.15.3"), "the run did not come to this point"
+    assert play(Case(*case.split()), "2.15.4"), "the run did not come to this point"
 
 
 def test_the_judge_sees_an_old_backup_and_a_missing_one(server_version: str) -> None:

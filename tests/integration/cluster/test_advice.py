@@ -145,9 +145,9 @@ def test_a_stopped_stream_is_cured_by_removals(make_cluster: Any, apps: list[kit
 @pytest.mark.parametrize("finding", ["missing_replicas", "moving"])
 def test_an_older_server_leads_a_stream(finding: str, make_cluster: Any, apps: list[kit.App], tmp_path: Any) -> None:
     """In the middle of an upgrade to 2.15, streams that 2.14 leads get no new replica until a newer server leads."""
-    cluster: Cluster = make_cluster(size=4, start=False, version="2.14.10")
+    cluster: Cluster = make_cluster(size=4, start=False, version="2.14.11")
     for node in cluster.nodes[:2]:
-        node._program = nats_server("2.15.3")
+        node._program = nats_server("2.15.4")
     cluster.start()
     app = kit.client(apps, cluster)
     name = ""
@@ -172,7 +172,7 @@ def test_an_older_server_leads_a_stream(finding: str, make_cluster: Any, apps: l
     cluster.node("n4").kill()
     removed = kit.run("peer_remove", cluster, peer="n4", accounts=kit.accounts(cluster))
     assert removed["changed"] is True, removed
-    assert "leader n3 (2.14.10)" in removed["reasons"][f"APP > {name}"]
+    assert "leader n3 (2.14.11)" in removed["reasons"][f"APP > {name}"]
     told = remedies(cluster)
     (newer,) = set(kit.server_of(cluster, name)) - {"n3"}
     assert re.search(rf"{newer}.*nats stream cluster step-down", told[f"stream_missing_replicas APP > {name}"])

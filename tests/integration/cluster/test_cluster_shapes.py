@@ -100,9 +100,9 @@ def test_one_name_in_two_clusters_joined_by_gateways(make_cluster: Any) -> None:
 
 def test_an_older_meta_leader_among_newer_servers(make_cluster: Any, apps: list[kit.App]) -> None:
     """2.14 does not tell the stream leaders of 2.15 which replicas they are to have: a newer leader heals it."""
-    cluster: Cluster = make_cluster(size=4, start=False, version="2.14.10")
+    cluster: Cluster = make_cluster(size=4, start=False, version="2.14.11")
     for node in cluster.nodes[:2]:
-        node._program = nats_server("2.15.3")
+        node._program = nats_server("2.15.4")
     cluster.start()
     app = kit.client(apps, cluster)
     names = [f"S{number}" for number in range(6)]
@@ -162,7 +162,7 @@ def test_three_of_five_dead(make_cluster: Any, apps: list[kit.App], tmp_path: Pa
 
 
 @pytest.mark.parametrize(
-    ("version", "found"), [("2.12.15", {"member_dead", "stream_only_on_dead_server"}), ("2.15.3", {"server_unhealthy"})]
+    ("version", "found"), [("2.12.15", {"member_dead", "stream_only_on_dead_server"}), ("2.15.4", {"server_unhealthy"})]
 )
 def test_a_server_in_lame_duck_mode(make_cluster: Any, apps: list[kit.App], version: str, found: set[str]) -> None:
     """It goes on with its clients, on older versions without JetStream. What it alone has is not thrown away."""

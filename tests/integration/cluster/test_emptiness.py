@@ -72,7 +72,7 @@ def test_jetstream_is_off_where_the_only_copy_is(make_cluster: Any, apps: list[k
 @pytest.mark.timeout(300)
 def test_before_evacuation_was_known(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
     """2.14 moves nothing by itself. A server whose JetStream is off shows nothing, which is no proof of emptiness."""
-    cluster = make_cluster(size=3, version="2.14.10", node_extra={})
+    cluster = make_cluster(size=3, version="2.14.11", node_extra={})
     app = kit.client(apps, cluster)
     app.stream("ONE", 1)
     app.fill("ONE", 20)

@@ -14,7 +14,7 @@ from integration.cluster import kit
 from integration.cluster.test_moves_by_steps import consume, positions
 from servers import oracle, wait_for
 
-LINES = ("2.15.3", "2.14.10", "2.10.29")
+LINES = ("2.15.4", "2.14.11", "2.10.29")
 LEAVING = ["n4", "n5"]
 #: Each stream starts on these servers, and may go anywhere then.
 HOMES = {"ONE": "5", "WORK": "4", "PAIR": "45", "FIFTH": "125", "BOTH": "145", "STAYS": "123"}
@@ -140,7 +140,7 @@ def test_a_killed_run_is_finished(make_supervised: Any, apps: list[kit.App], ver
 @pytest.mark.timeout(600)
 def test_a_dead_server_and_a_live_one_need_no_accounts(make_supervised: Any, apps: list[kit.App]) -> None:
     """A dead server gets no copies, so the servers can do the work."""
-    cluster = make_supervised(size=5, version="2.15.3", tags=home_tags())
+    cluster = make_supervised(size=5, version="2.15.4", tags=home_tags())
     app = stocked(cluster, apps, "WORK", "FIFTH")
     kit.not_leader(cluster, "n5")
     cluster.hold("n5")
@@ -176,7 +176,7 @@ def test_three_of_six_with_streams_of_every_kind(make_supervised: Any, apps: lis
     before, leaving = positions(app, *readers), ["n4", "n5", "n6"]
     app.publish_to("ORIGIN", "QUEUE")
     # On 2.14, a new leader can exclude a replica for 5 minutes. The default timeout must allow for that.
-    limit, patience = ({}, 660) if version == "2.14.10" else ({"wait_timeout": 200}, 240)
+    limit, patience = ({}, 660) if version == "2.14.11" else ({"wait_timeout": 200}, 240)
     running = kit.start("peer_evacuate", cluster, peers=leaving, accounts=kit.accounts(cluster, "APP"), **limit)
     done = kit.finish(running, timeout=patience)
     app.stop_publishing()
@@ -186,7 +186,7 @@ def test_three_of_six_with_streams_of_every_kind(make_supervised: Any, apps: lis
     assert app.lost("ORIGIN") == app.lost("MEMORY") == []
     assert app.call(bucket.get("key")).value == b"value"
 
-    at_risk = version != "2.15.3" and "APP > SOURCED" in done["streams"]
+    at_risk = version != "2.15.4" and "APP > SOURCED" in done["streams"]
     assert bool(kit.warned(done, code="source_may_skip", account="APP", stream="SOURCED")) == at_risk
     promised = ["ORIGIN", "MIRROR", *([] if at_risk else ["SOURCED"])]
 

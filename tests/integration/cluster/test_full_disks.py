@@ -193,7 +193,7 @@ def test_a_full_disk_that_nobody_knows_of(on_small_disks: MakeOnDisks, apps: lis
 
 @pytest.mark.slow
 @pytest.mark.timeout(400)
-@pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.14.10"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.14.11"])
 @pytest.mark.mounts
 def test_no_copy_is_begun_on_a_full_disk(on_small_disks: MakeOnDisks, apps: list[kit.App], version: str) -> None:
     """Before 2.15 an empty second copy could lead after the restart, and the full one was emptied."""

@@ -14,7 +14,7 @@ from integration.cluster import kit
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("version", ["2.10.20", "2.11.0", "2.10.29", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.10.20", "2.11.0", "2.10.29", "2.15.4"])
 def test_every_account_is_listed(make_server: Any, apps: list[kit.App], version: str) -> None:
     tenants = {f"T{number}": {"jetstream": "enabled"} for number in range(4 * ACCOUNTS_PER_PAGE + 50)}
     server = make_server(version=version, accounts=tenants)

@@ -66,9 +66,9 @@ def trio(size: int) -> dict[str, list[str]]:
     return {name: [*tags, *(["trio"] if name in ("n1", "n2", "n3") else [])] for name, tags in kit.tags(size).items()}
 
 
-OLD = ("2.10.29", "2.12.15", "2.14.10")
-EVERY = [(version, 3) for version in (*OLD, "2.15.3")] + [(version, 4) for version in OLD]
-CASES = [pytest.param(*one, marks=[] if one == ("2.14.10", 3) else pytest.mark.slow) for one in EVERY]
+OLD = ("2.10.29", "2.12.15", "2.14.11")
+EVERY = [(version, 3) for version in (*OLD, "2.15.4")] + [(version, 4) for version in OLD]
+CASES = [pytest.param(*one, marks=[] if one == ("2.14.11", 3) else pytest.mark.slow) for one in EVERY]
 
 
 @pytest.mark.parametrize(("version", "size"), CASES)
@@ -117,7 +117,7 @@ def test_nothing_is_lost_on_the_way(make_cluster: Any, apps: list[kit.App], vers
 
 @pytest.mark.slow
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("version", ["2.10.29", "2.14.10"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.14.11"])
 def test_a_killed_run_is_gone_on_with(make_cluster: Any, apps: list[kit.App], version: str) -> None:
     """It leaves a stream with one copy more. The next run takes it off the server, with the replicas that it had."""
     cluster = make_cluster(size=3, version=version, tags=kit.tags(3))

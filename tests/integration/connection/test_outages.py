@@ -204,7 +204,7 @@ def test_the_repair_after_a_dead_server_goes_on(make_supervised: Any, apps: list
 
 @slow
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize(("version", "subject"), [("2.15.3", r"SERVER\.EVACUATE"), ("2.14.10", r"LEADER\.STEPDOWN")])
+@pytest.mark.parametrize(("version", "subject"), [("2.15.4", r"SERVER\.EVACUATE"), ("2.14.11", r"LEADER\.STEPDOWN")])
 def test_an_evacuation_goes_on(make_supervised: Any, apps: list[kit.App], version: str, subject: str) -> None:
     cluster = make_supervised(size=4, version=version)
     app = kit.client(apps, cluster)
@@ -221,7 +221,7 @@ def test_an_evacuation_goes_on(make_supervised: Any, apps: list[kit.App], versio
 @slow
 @pytest.mark.timeout(600)
 def test_a_rescue_goes_on(make_supervised: Any) -> None:
-    cluster = make_supervised(version="2.15.3")
+    cluster = make_supervised(version="2.15.4")
     kit.not_leader(cluster, "n2", "n3")
     cluster.hold("n2", "n3")
     outage = Outage(cluster).at(r"META\.RESCUE")

@@ -255,7 +255,7 @@ def test_old_backups_of_an_idle_stream(server, tmp_path):
 
 @pytest.mark.parametrize("user", ["sys", "app"])
 def test_no_backup_is_advised_where_the_server_cannot_make_one(make_server, tmp_path, user):
-    server = make_server(version="2.14.10")
+    server = make_server(version="2.14.11")
     create(server, "FILE", b"a", 1)
     operator = Operator(Runbooks(server, tmp_path, assess_system=server.connection(user)))
     operator.books.run("backup")

@@ -89,7 +89,7 @@ def test_modules_and_options_exist(row: list[list[str]], options: dict[str, Any]
 
 
 def test_exchanging_backups(make_server: MakeServer, nats_cli: oracle.Cli, tmp_path: Path) -> None:
-    new, old = make_server(version="2.15.3"), make_server(version="2.12.15", auth="jwt")
+    new, old = make_server(version="2.15.4"), make_server(version="2.12.15", auth="jwt")
     account = tmp_path / "var" / "backups" / "nats" / "APP"
     nats_cli.run(new, "stream", "add", "ORDERS", "--subjects", "orders.>", "--defaults")
     for count in ("500", "5"):

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Play many histories: ``python -m integration.histories.run --count 500 --first 0 --version 2.15.3``.
+"""Play many histories: ``python -m integration.histories.run --count 500 --first 0 --version 2.15.4``.
 
 A failure prints its seed. ``--first SEED --count 1 --shrink`` finds the steps that it needs.
 """

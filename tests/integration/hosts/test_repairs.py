@@ -32,7 +32,7 @@ Delegation.connect = connect
 """
 
 
-def hosted(size=3, version="2.15.3"):
+def hosted(size=3, version="2.15.4"):
     return HostedCluster(Options(version=version, tags=kit.tags(size)), size=size)
 
 
@@ -128,8 +128,8 @@ def test_a_server_with_an_intact_disk_is_started(apps, tmp_path):
 @pytest.mark.parametrize(
     ("version", "step", "expected", "service"),
     [
-        ("2.15.3", "fence", {"n2": "done", "n3": "unreachable"}, FENCED),
-        ("2.14.10", "start", {"n2": "done", "n3": "done"}, RUNNING),
+        ("2.15.4", "fence", {"n2": "done", "n3": "unreachable"}, FENCED),
+        ("2.14.11", "start", {"n2": "done", "n3": "done"}, RUNNING),
     ],
     ids=["rescue", "restart"],
 )

@@ -21,7 +21,7 @@ N2 = {"replace_disks_servers": ["n2"], "replace_disks_confirm": ["n2"]}
 
 
 @contextlib.contextmanager
-def filled(apps, mebibytes, version="2.15.3", max_file=None, **config):
+def filled(apps, mebibytes, version="2.15.4", max_file=None, **config):
     with contextlib.closing(HostedCluster(Options(version=version, max_file=max_file, node_extra={}))) as cluster:
         for node in cluster.nodes:
             node.install()
@@ -57,7 +57,7 @@ def take_remaining_steps(cluster, sentence):
         cluster.settle("A")
 
 
-@pytest.mark.parametrize("version", ["2.15.3", "2.12.15"])
+@pytest.mark.parametrize("version", ["2.15.4", "2.12.15"])
 def test_the_remaining_steps_restore_the_capacity_also_after_a_kill(apps, tmp_path, version):
     with filled(apps, 36, version, max_bytes=70 * MIB) as (cluster, app):
         runbooks = Runbooks(cluster, tmp_path)

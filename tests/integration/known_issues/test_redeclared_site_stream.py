@@ -17,7 +17,7 @@ WORKER = {"stream_name": "ORDERS", "config": {"durable_name": "w", "ack_policy":
 
 @pytest.fixture
 def sites():
-    with Sites("2.15.3") as both:
+    with Sites("2.15.4") as both:
         oracle.request(both.origin, "STREAM.CREATE.ORDERS", ORDERS)
         oracle.request(both.origin, "CONSUMER.CREATE.ORDERS.w", WORKER)
         for result in (run(both, "mirror", origin_domain="A"), run(both, "sync")):

@@ -41,7 +41,7 @@ def test_an_update_during_a_merge_causes_no_duplicates(tmp_path):
             updates.append(oracle.request(server, "STREAM.UPDATE.ALL", SOURCING))
         return True
 
-    with Server(Options(version="2.15.3")) as server:
+    with Server(Options(version="2.15.4")) as server:
         for config in (ORIGIN, SOURCING):
             oracle.request(server, f"STREAM.CREATE.{config['name']}", config)
         publish(server, "own.a")

@@ -25,7 +25,7 @@ from servers.sites import Sites
     reason="The restore of a replicated queue can drop jobs that reached `max_deliver` before a partial purge.",
 )
 def test_a_job_that_reached_max_deliver(make_cluster: MakeCluster, tmp_path: Path) -> None:
-    scene = queues.Scene(make_cluster(version="2.15.3"), tmp_path)
+    scene = queues.Scene(make_cluster(version="2.15.4"), tmp_path)
     scene.create("Q", retention="workqueue")
     scene.consumer("Q", "worker", max_deliver=2)
     scene.publish("Q.a", 1, 2, 3)
@@ -45,7 +45,7 @@ def test_a_job_that_reached_max_deliver(make_cluster: MakeCluster, tmp_path: Pat
     "again without a warning.",
 )
 def test_a_hub_that_is_disconnected(tmp_path: Path) -> None:
-    with Sites("2.15.3") as sites:
+    with Sites("2.15.4") as sites:
         scene = sourcing.Scene(sites.origin, sites.standby)
         sites.standby.stop()
         sourcing.lose_origin(scene, tmp_path / "APP", "fail")
@@ -63,7 +63,7 @@ def test_a_hub_that_is_disconnected(tmp_path: Path) -> None:
     "that were finished since.",
 )
 def test_a_rollback_that_cannot_be_recorded(make_server: MakeServer, tmp_path: Path) -> None:
-    scene = queues.Scene(server := make_server(version="2.15.3"), tmp_path)
+    scene = queues.Scene(server := make_server(version="2.15.4"), tmp_path)
     scene.create("Q", retention="workqueue")
     scene.consumer("Q", "worker")
     scene.publish("Q.a", 1)

@@ -421,7 +421,7 @@ def test_restore_with_the_wrong_module(place: Place) -> None:
 
 @pytest.fixture(scope="module")
 def older() -> Iterator[Server]:
-    with Server(Options(version="2.14.10")) as server:
+    with Server(Options(version="2.14.11")) as server:
         yield server
 
 
@@ -430,7 +430,7 @@ def test_v1_archive_into_memory(check: bool, older: Server, place: Place) -> Non
     with untouched(endpoint=older):
         path = FIXTURES / "2.14.9" / "gaps"
         args = arguments("jetstream_stream_restore", place, path, storage="memory", **older.connection())
-        fails("jetstream_stream_restore", args, "storage_unsupported", "2.14.10", "storage to file", check=check)
+        fails("jetstream_stream_restore", args, "storage_unsupported", "2.14.11", "storage to file", check=check)
 
 
 @pytest.mark.parametrize("check", [False, True])
@@ -438,7 +438,7 @@ def test_memory_stream_on_an_older_line(check: bool, older: Server, tmp_path: Pa
     make_stream(older, f"MEM{check}", storage="memory")
     with untouched(tmp_path, endpoint=older):
         args = {**older.connection(), "stream": f"MEM{check}", "path": str(tmp_path / "new")}
-        fails("jetstream_stream_backup", args, "memory_stream_unsupported", f"MEM{check}", "2.14.10", "Mirror it",
+        fails("jetstream_stream_backup", args, "memory_stream_unsupported", f"MEM{check}", "2.14.11", "Mirror it",
               check=check)  # fmt: skip
 
 

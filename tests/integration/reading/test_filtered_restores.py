@@ -13,7 +13,7 @@ from servers import oracle
 POISON = {"exclude_headers": ["Type:poison"], "exclude_payload_match": ["^BAD"]}
 
 
-@pytest.fixture(params=["2.10.29", "2.15.3"])
+@pytest.fixture(params=["2.10.29", "2.15.4"])
 def poisoned(request, make_repository):
     own = make_repository(version=request.param)
     own.create("S", 2)

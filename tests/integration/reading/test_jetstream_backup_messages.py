@@ -101,10 +101,10 @@ def traffic(own, rng, count):
 @pytest.fixture(
     scope="module",
     params=[
-        ("2.15.3", "directory", "incremental"),
+        ("2.15.4", "directory", "incremental"),
         ("2.10.29", "directory", "full"),
         ("2.10.29", "encrypted", "incremental"),
-        ("2.15.3", "s3", "continuous"),
+        ("2.15.4", "s3", "continuous"),
     ],
     ids="-".join,
 )
@@ -152,7 +152,7 @@ def test_an_export_equals_what_a_client_reads_after_the_same_restore(stocked, da
 @pytest.fixture(scope="module")
 def of_cli(tmp_path_factory):
     cli, home = oracle.Cli(), tmp_path_factory.mktemp("cli")
-    with Server(Options(version="2.15.3")) as server:
+    with Server(Options(version="2.15.4")) as server:
         own = Repository(server, "directory", home)
         own.create("S")
         traffic(own, random.Random(2), 200)
@@ -183,7 +183,7 @@ def test_combined_filters_agree_with_nats_backup_edit(of_cli, tmp_path_factory, 
     agrees_with_cli(of_cli, chosen, tmp_path_factory.mktemp("edited") / "S")
 
 
-@pytest.mark.parametrize("version", ["2.10.29", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.15.4"])
 def test_a_line_is_the_response_of_the_server(make_repository, nats_cli, tmp_path, version):
     own, dest = make_repository(version=version), tmp_path / "new" / "S.jsonl"
     own.create("S")

@@ -19,7 +19,7 @@ from integration.expect import backed_up, data_of, fails, flip, untouched, works
 from integration.reading.kit import BUCKET, KINDS
 from servers import oracle, wait_for
 
-LINES = ("2.10.29", "2.15.3")
+LINES = ("2.10.29", "2.15.4")
 SECOND = 10**9
 
 

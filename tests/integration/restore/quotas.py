@@ -27,14 +27,14 @@ from servers.ansible import run_module
 from servers.binaries import DEFAULT_SERVER
 from servers.server import wait_for
 
-VERSIONS = ("2.10.29", "2.11.17", "2.12.15", "2.14.10", "2.15.3")
+VERSIONS = ("2.10.29", "2.11.17", "2.12.15", "2.14.11", "2.15.4")
 #: What clusters run during an upgrade. The client connects to the first server.
 MIXES = (
     *((one,) * 3 for one in VERSIONS),
-    ("2.15.3", "2.14.10", "2.14.10"),
-    ("2.15.3", "2.15.3", "2.14.10"),
-    ("2.14.10", "2.15.3", "2.15.3"),
-    ("2.14.10", "2.12.15", "2.12.15"),
+    ("2.15.4", "2.14.11", "2.14.11"),
+    ("2.15.4", "2.15.4", "2.14.11"),
+    ("2.14.11", "2.15.4", "2.15.4"),
+    ("2.14.11", "2.12.15", "2.12.15"),
     ("2.11.17", "2.11.17", "2.10.29"),
 )
 QUOTA, MESSAGE, PLENTY = 1_000_000, 4000, 1 << 30

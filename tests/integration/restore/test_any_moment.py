@@ -20,7 +20,7 @@ from servers.ansible import run_module
 
 @pytest.fixture(scope="module")
 def history(tmp_path_factory: pytest.TempPathFactory) -> Iterator[History]:
-    with Server(Options(version="2.15.3")) as server:
+    with Server(Options(version="2.15.4")) as server:
         yield make_history(server, tmp_path_factory.mktemp("moments") / "APP")
 
 

@@ -96,9 +96,9 @@ def restore(server: Server, path: Path, user: str = "app") -> tuple[dict[str, An
 @pytest.mark.parametrize(
     ("version", "user", "own"),
     [
-        ("2.15.3", "app", True),
-        ("2.14.10", "app", True),
-        ("2.14.10", "barred", False),
+        ("2.15.4", "app", True),
+        ("2.14.11", "app", True),
+        ("2.14.11", "barred", False),
         ("2.12.15", "app", False),
     ],
 )
@@ -144,7 +144,7 @@ def test_consumers_that_v1_leaves_out(
 
 def test_what_running_applications_miss_is_told(make_server: MakeServer, tmp_path: Path) -> None:
     """An ordered consumer that runs on misses exactly as many new messages as the warning says."""
-    server = make_server(version="2.15.3")
+    server = make_server(version="2.15.4")
 
     async def work() -> None:
         client = await oracle.connect(server, "app")
@@ -189,7 +189,7 @@ def test_what_running_applications_miss_is_told(make_server: MakeServer, tmp_pat
 
 
 def test_mqtt_streams_are_told(make_server: MakeServer, tmp_path: Path) -> None:
-    server = make_server(version="2.15.3")
+    server = make_server(version="2.15.4")
     rounds.ask(server, "STREAM.CREATE.$MQTT_rmsgs", {"name": "$MQTT_rmsgs", "subjects": ["$MQTT.rmsgs.>"]})
     rounds.publish(server, "$MQTT.rmsgs.a", b"1")
     rounds.backup_stream(server, tmp_path / "M", "$MQTT_rmsgs")

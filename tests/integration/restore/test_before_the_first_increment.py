@@ -16,7 +16,7 @@ from servers import Options, Server, oracle
 from servers.ansible import run_module
 
 
-@pytest.fixture(scope="module", params=["2.12.15", "2.15.3"], ids=["V1", "V2"])
+@pytest.fixture(scope="module", params=["2.12.15", "2.15.4"], ids=["V1", "V2"])
 def history(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[History]:
     """After the wanted moment, somebody sets a wrong limit, and consumers come, go and move on."""
     with Server(Options(version=request.param)) as server:

@@ -210,7 +210,7 @@ def test_a_consumer_still_waits_for_a_start_beyond_the_end(story):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("home", ["newest", "2.14.10"], indirect=True)
+@pytest.mark.parametrize("home", ["newest", "2.14.11"], indirect=True)
 @pytest.mark.parametrize("purged", [False, True])
 def test_a_source_with_its_own_consumer_copies_nothing_twice(story, tmp_path, purged):
     server, path = story.server, tmp_path / "APP"

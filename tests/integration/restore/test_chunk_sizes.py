@@ -142,7 +142,7 @@ def test_chunk_that_a_hub_does_not_take_is_named(leaf: tuple[Server, Server], tm
 
 def test_small_chunks_carry_few_consumers_each(make_server, tmp_path):
     """The server aborts a restore if the consumers of one chunk take it 5 s."""
-    server = make_server(version="2.15.3")
+    server = make_server(version="2.15.4")
     fill(server, "BIG", 3 * MIB)
     rounds.create_consumers(server, "BIG", [f"c{number}" for number in range(98)])
     before, created = (oracle.dump(server, "BIG"), sorted(oracle.consumers(server, "BIG"))), []

@@ -21,7 +21,7 @@ def failing(result: dict[str, Any]) -> list[str]:
     return [one["consumer"] for one in result["warning_details"] if one["cause"] == "declaration_fails"]
 
 
-@pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.14.10"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.14.11"])
 def test_consumers_that_the_snapshot_lacks(make_cluster: MakeCluster, tmp_path: Path, version: str) -> None:
     """A V1 snapshot has only the consumers on the disk of the stream's leader."""
     cluster = make_cluster(version=version)

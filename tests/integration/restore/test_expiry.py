@@ -74,7 +74,7 @@ def test_an_expired_cache_is_a_count(make_server: MakeServer, tmp_path: Path) ->
 
 @pytest.mark.parametrize("live", ["lost", "purged", "recreated"])
 def test_routine_expiry_is_a_count(make_server: MakeServer, tmp_path: Path, live: str) -> None:
-    server, path = make_server(version="2.15.3"), tmp_path / "S"
+    server, path = make_server(version="2.15.4"), tmp_path / "S"
     config = {"max_age": 4 * SECOND, "allow_msg_ttl": True}
     rounds.create_stream(server, "S", **config)
     rounds.publish(server, "S.a", b"1", b"2", b"3", headers={"Nats-TTL": "never"})
@@ -174,7 +174,7 @@ def test_the_plan_and_the_closing_message(make_server: MakeServer, tmp_path: Pat
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(("runbook", "dead"), [("node_loss", ["n3"]), ("quorum_loss", ["n2", "n3"])])
 def test_repairs(make_cluster: MakeCluster, tmp_path: Path, runbook: str, dead: list[str]) -> None:
-    cluster = make_cluster(version="2.15.3", tags=kit.tags(3))
+    cluster = make_cluster(version="2.15.4", tags=kit.tags(3))
     old = {"max_age": 8 * SECOND}
     for name, server, config in (("JOBS", "n3", {"retention": "interest"}), ("OLD", "n3", old), ("KEPT", "n1", old)):
         rounds.create_stream(cluster, name, placement={"tags": [f"only:{server}"]}, **config)

@@ -18,7 +18,7 @@ from servers import oracle, wait_for
 from servers.ansible import run_module
 from servers.binaries import DEFAULT_SERVER
 
-OLD, NEW = ("2.14.10",), ("2.15.3",)
+OLD, NEW = ("2.14.11",), ("2.15.4",)
 FIRST = int(os.environ.get("NATSOPS_SEED") or 0)
 RETURN = {
     "full-stream": Case(OLD),
@@ -69,7 +69,7 @@ def test_what_cannot_return_is_not_deleted(saved, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("version", ["2.11.17", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.11.17", "2.15.4"])
 def test_an_overrun_cluster_keeps_its_stream(version, tmp_path):
     """Servers whose data exceeds max_file_store would elect no leader for the restored stream."""
     with servers_of(Case((version,) * 3)) as cluster:

@@ -143,7 +143,7 @@ def test_a_backup_that_failed_its_drill_is_made_again_once(server: Server, serve
 
 def test_what_only_a_restore_shows(tmp_path: Path) -> None:
     """V1 records that do not match their own hash: checks take them, and servers count them, but cannot read them."""
-    with Server(Options(version="2.14.10")) as server:
+    with Server(Options(version="2.14.11")) as server:
         rounds.create_streams(server, ["A", "B", "C"])
         for name in "ABC":
             rounds.publish(server, f"{name}.x", *(b"message %d of many" % number for number in range(50)))
@@ -157,7 +157,7 @@ def test_what_only_a_restore_shows(tmp_path: Path) -> None:
     raw = b"".join(decode_frame(frame) for frame in frames_of(data))
     data.write_bytes(compressed_stream(raw.replace(b"message 49 of many", b"message 4O of many")))
     assert rounds.info(tmp_path / "APP", "full")["valid"]
-    for version in ("2.14.10", "2.15.3"):
+    for version in ("2.14.11", "2.15.4"):
         done = drill(tmp_path / "APP", version)
         found = by_name(done)
         assert (found["A"]["status"], found["B"]["status"]) == ("different", "identical")
@@ -169,7 +169,7 @@ def test_what_only_a_restore_shows(tmp_path: Path) -> None:
 
 def test_a_server_older_than_the_format(tmp_path: Path) -> None:
     """A V2 backup, also of a stream in memory, can be rehearsed on the version to go back to."""
-    with Server(Options(version="2.15.3")) as server:
+    with Server(Options(version="2.15.4")) as server:
         names = make_streams(server, ["CONSUMERS", "GAPS", "INTEREST", "MEMORY", "WORK_QUEUE"])
         rounds.backup_account(server, tmp_path / "APP")
     done = drill(tmp_path / "APP", "2.12.15", temp_path=str(tmp_path))

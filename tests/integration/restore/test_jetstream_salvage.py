@@ -92,7 +92,7 @@ def test_what_cannot_be_saved_is_told(make_server: MakeServer, tmp_path: Path) -
     assert wrong["error"] == "server_binary"
 
 
-@pytest.mark.parametrize("version", ["2.15.3", "2.12.15"])
+@pytest.mark.parametrize("version", ["2.15.4", "2.12.15"])
 def test_an_encrypted_store_needs_its_key(make_server: MakeServer, tmp_path: Path, version: str) -> None:
     """One sentence, whatever the number of streams."""
     server = make_server(version=version, encryption="chacha")
@@ -188,7 +188,7 @@ def test_a_consumer_with_one_replica_is_on_one_disk(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("version", ["2.15.3", "2.10.29"])
+@pytest.mark.parametrize("version", ["2.15.4", "2.10.29"])
 def test_a_replicated_stream_in_an_encrypted_store(make_cluster: MakeCluster, tmp_path: Path, version: str) -> None:
     """Its configuration cannot be read, and the key is not wrong because of that."""
     cluster = make_cluster(version=version, encryption="chacha")

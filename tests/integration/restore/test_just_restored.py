@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 RESTORE = "jetstream_stream_restore"
 # The first has its timer at 5 s, and the second at 1 s.
-NEW, OLD = "2.15.3", "2.12.15"
+NEW, OLD = "2.15.4", "2.12.15"
 
 
 def consumers_after_the_timer(endpoint, stream="S"):

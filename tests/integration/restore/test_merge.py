@@ -115,7 +115,7 @@ def assert_acknowledged(publisher, found):
 
 PLACES = [
     "V2",
-    *(pytest.param(one, marks=pytest.mark.slow) for one in ("V1", "V2 cluster", "V1 cluster", "2.10.29", "2.14.10")),
+    *(pytest.param(one, marks=pytest.mark.slow) for one in ("V1", "V2 cluster", "V1 cluster", "2.10.29", "2.14.11")),
 ]
 
 
@@ -517,7 +517,7 @@ def test_a_mirror_that_will_get_second_copies_is_named(scene):
 @pytest.mark.slow
 @pytest.mark.parametrize("together", [True, False], ids=["one run", "two runs"])
 def test_a_copy_that_is_merged_right_after_its_queue_copies_nothing_twice(make_cluster, tmp_path, together):
-    scene = Scene(make_cluster(version="2.15.3"), tmp_path)
+    scene = Scene(make_cluster(version="2.15.4"), tmp_path)
     scene.create(retention="workqueue")
     create_consumers(scene.endpoint, "S", ["W"])
     scene.create("C", sources=[{"name": "S"}])
@@ -911,7 +911,7 @@ def test_finished_messages_that_an_increment_does_not_know_are_counted(scene):
 
 @pytest.mark.slow
 def test_redeliver_leaves_out_the_consumer_that_a_user_has_made_for_a_copy(tmp_path):
-    with Server(Options(version="2.15.3")) as server:
+    with Server(Options(version="2.15.4")) as server:
         scene = Scene(server, tmp_path)
         scene.create()
         create_consumers(server, "S", ["C"], ack_policy="flow_control", deliver_subject="copy.C")
@@ -928,7 +928,7 @@ def test_redeliver_leaves_out_the_consumer_that_a_user_has_made_for_a_copy(tmp_p
 
 @pytest.mark.slow
 def test_a_mirror_whose_own_consumer_has_passed_the_new_messages_is_named(make_server, tmp_path):
-    scene = Scene(make_server(version="2.15.3"), tmp_path)
+    scene = Scene(make_server(version="2.15.4"), tmp_path)
     reader = {"ack_policy": "flow_control", "deliver_subject": "copy.C"}
     scene.create()
     create_consumers(scene.endpoint, "S", ["C"], **reader)
@@ -955,7 +955,7 @@ def test_a_consumer_that_waited_for_a_later_sequence_skips_no_new_message(scene)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("line", ["2.15.3", V1_LINE])
+@pytest.mark.parametrize("line", ["2.15.4", V1_LINE])
 def test_a_consumer_that_a_cluster_has_refused_leaves_a_way_to_merge(make_cluster, tmp_path, line):
     scene = Scene(make_cluster(version=line), tmp_path)
     scene.create(retention="workqueue")

@@ -34,7 +34,7 @@ def lead_meta(cluster, name):
 
 @pytest.mark.parametrize(("user", "meta_leader"), [("app", "n1"), ("app", "n2"), ("blind", "n1")])
 def test_restore_replace_and_merge_through_the_newest_server(make_cluster, tmp_path, user, meta_leader):
-    cluster = make_cluster(version="2.14.10", versions={"n1": "2.15.3"}, users=(BLIND,))
+    cluster = make_cluster(version="2.14.11", versions={"n1": "2.15.4"}, users=(BLIND,))
     for number, name in enumerate(NAMES):
         api(
             cluster,
@@ -52,7 +52,7 @@ def test_restore_replace_and_merge_through_the_newest_server(make_cluster, tmp_p
     )
     for name in NAMES:
         manifest = json.loads((tmp_path / "APP" / name / "manifest.json").read_text())
-        assert (manifest["server"]["version"], manifest["format"]) in (("2.15.3", "V2"), ("2.14.10", "V1"))
+        assert (manifest["server"]["version"], manifest["format"]) in (("2.15.4", "V2"), ("2.14.11", "V1"))
     for on_conflict, damage in (("replace", "PURGE"), ("merge", "PURGE"), ("fail", "DELETE")):
         for name in NAMES:
             api(cluster, f"STREAM.{damage}.{name}")
@@ -63,7 +63,7 @@ def test_restore_replace_and_merge_through_the_newest_server(make_cluster, tmp_p
 
 def test_a_memory_stream_follows_its_own_servers(make_cluster, tmp_path):
     tags = {"n1": ["new"], "n2": ["old"], "n3": ["old"]}
-    cluster = make_cluster(version="2.14.10", versions={"n1": "2.15.3"}, tags=tags)
+    cluster = make_cluster(version="2.14.11", versions={"n1": "2.15.4"}, tags=tags)
     config = {"name": "M", "subjects": ["M.>"], "storage": "memory", "placement": {"tags": ["new"]}}
     api(cluster, "STREAM.CREATE.M", config)
     publish(cluster, "M", 10, 100)
@@ -76,7 +76,7 @@ def test_a_memory_stream_follows_its_own_servers(make_cluster, tmp_path):
 
 def test_consumers_return_under_an_older_meta_leader(make_cluster, tmp_path):
     """A meta leader of 2.14 never assigns the consumers that a server of 2.15 has restored."""
-    cluster = make_cluster(version="2.14.10", versions={"n1": "2.15.3"}, tags={"n1": ["new"]})
+    cluster = make_cluster(version="2.14.11", versions={"n1": "2.15.4"}, tags={"n1": ["new"]})
     api(cluster, "STREAM.CREATE.S", {"name": "S", "subjects": ["S.>"], "placement": {"tags": ["new"]}})
     worker = {"durable_name": "worker", "ack_policy": "explicit"}
     api(cluster, "CONSUMER.DURABLE.CREATE.S.worker", {"stream_name": "S", "config": worker})
@@ -91,12 +91,12 @@ def test_consumers_return_under_an_older_meta_leader(make_cluster, tmp_path):
 
 
 def test_a_leaf_node_is_newer_than_its_hub(make_server, tmp_path):
-    source, port = make_server(version="2.15.3"), free_ports(1)[0]
+    source, port = make_server(version="2.15.4"), free_ports(1)[0]
     rounds.create_streams(source, ["S"])
     works("jetstream_stream_backup", {**source.connection(), "stream": "S", "path": str(tmp_path / "S")})
     hub = make_server(version="2.12.15", domain="hub", extra={"leafnodes": {"listen": f"127.0.0.1:{port}"}})
     remote = {"url": f"nats://app:{PASSWORD}@127.0.0.1:{port}", "account": "APP"}
-    leaf = make_server(version="2.15.3", domain="leaf", extra={"leafnodes": {"remotes": [remote]}})
+    leaf = make_server(version="2.15.4", domain="leaf", extra={"leafnodes": {"remotes": [remote]}})
     wait_for(lambda: hub.monitor("/leafz")["leafnodes"] or None, 10, "the leaf node")
     works("jetstream_stream_restore", {**leaf.connection(), "domain": "hub", "path": str(tmp_path / "S")})
     assert messages(hub) == messages(source)

@@ -22,7 +22,7 @@ STREAMS: dict[str, dict[str, Any]] = {
 }
 
 
-@pytest.mark.parametrize("version", [pytest.param("2.10.29", marks=pytest.mark.slow), "2.14.10"])
+@pytest.mark.parametrize("version", [pytest.param("2.10.29", marks=pytest.mark.slow), "2.14.11"])
 def test_increments_on_older_servers(version: str, tmp_path: Path) -> None:
     noise = random.Random(1).randbytes(40_000)
     with Server(Options(version=version)) as server:

@@ -99,7 +99,7 @@ class Site:
         return subprocess.run(command, check=True, capture_output=True, text=True, timeout=60).stdout
 
 
-@pytest.fixture(params=["2.10.29", "2.15.3"])
+@pytest.fixture(params=["2.10.29", "2.15.4"])
 def site(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Site]:
     with Server(Options(version=request.param)) as server:
         yield Site(server, tmp_path)
@@ -240,7 +240,7 @@ def test_replace_and_merge(site: Site) -> None:
 def test_the_other_snapshot_format(site: Site) -> None:
     site.create()
     site.back_up()
-    with Server(Options(version={"2.10.29": "2.15.3", "2.15.3": "2.10.29"}[site.server.version])) as server:
+    with Server(Options(version={"2.10.29": "2.15.4", "2.15.4": "2.10.29"}[site.server.version])) as server:
         other = Site(server, site.path)
         site.restore(into=other, drop_unsupported=True)
         assert other.history("longer") == HISTORY

@@ -43,7 +43,7 @@ def as_files(picture):
         (V1_LINE, {"retention": "workqueue"}),
         (V1_LINE, {"max_consumers": 1}),
         ("2.10.29", {"retention": "interest", "first_seq": 3}),
-        ("2.14.10", {"allow_direct": True, "max_msgs_per_subject": 8}),
+        ("2.14.11", {"allow_direct": True, "max_msgs_per_subject": 8}),
     ],
 )
 def test_its_messages_and_consumers_are_kept(make_server, tmp_path, version, config):

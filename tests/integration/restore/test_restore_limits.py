@@ -219,7 +219,7 @@ def test_prediction_is_what_the_server_does(
 @pytest.mark.parametrize(("storage", "limit"), [("file", "max_file"), ("memory", "max_mem")])
 def test_check_mode_adds_up_what_streams_reserve_on_the_server(make_server, tmp_path, storage, limit):
     # Older servers restore nothing to memory.
-    version = {"version": "2.15.3"} if storage == "memory" else {}
+    version = {"version": "2.15.4"} if storage == "memory" else {}
     source, small = make_server(**version), make_server(**version, **{limit: 500 * KB})
     rounds.create_streams(source, ["A", "B", "C"], max_bytes=200 * KB, storage=storage)
     rounds.backup_account(source, tmp_path / "APP")

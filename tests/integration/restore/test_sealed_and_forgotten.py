@@ -11,7 +11,7 @@ from integration import rounds
 from servers import oracle, wait_for
 
 
-@pytest.mark.parametrize("version", ["2.12.15", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.12.15", "2.15.4"])
 @pytest.mark.parametrize("field", ["allow_msg_schedules", "allow_msg_counter"])
 def test_a_sealed_stream_that_cannot_discard_new_messages(make_server, tmp_path, version, field):
     server = make_server(version=version)
@@ -46,7 +46,7 @@ def test_a_cluster_is_not_asked_to_seal_what_it_cannot(make_server, make_cluster
 
 @pytest.mark.parametrize(
     ("version", "erased", "warned"),
-    [("2.14.10", (), False), ("2.14.10", (2,), False), ("2.15.2", (), True), ("2.15.3", (1, 3), False)],
+    [("2.14.11", (), False), ("2.14.11", (2,), False), ("2.15.2", (), True), ("2.15.4", (1, 3), False)],
 )
 def test_a_warning_comes_where_ids_are_forgotten(make_server, tmp_path, version, erased, warned):
     """The id of a removed message needs no warning: every restart of the server forgets it too."""
@@ -70,7 +70,7 @@ def test_a_warning_comes_where_ids_are_forgotten(make_server, tmp_path, version,
 
 @pytest.mark.parametrize("subjects", [[], ["COPY.>"]], ids=["alone", "with publishers"])
 def test_an_interest_stream_that_dropped_its_last_copies(make_server, tmp_path, subjects):
-    server = make_server(version="2.14.10")
+    server = make_server(version="2.14.11")
     rounds.create_stream(server, "S")
     config = {"name": "COPY", "subjects": subjects, "retention": "interest", "sources": [{"name": "S"}]}
     oracle.ask(server, "STREAM.CREATE.COPY", config)

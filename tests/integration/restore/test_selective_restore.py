@@ -44,11 +44,11 @@ class Source:
 
 # The server that was backed up, and the server to restore into.
 WAYS = [
-    ("2.10.29", "2.15.3"),
-    ("2.15.3", "2.15.3"),
-    ("2.15.3", "2.12.15"),
+    ("2.10.29", "2.15.4"),
+    ("2.15.4", "2.15.4"),
+    ("2.15.4", "2.12.15"),
     pytest.param(("2.10.29", "2.12.15"), marks=pytest.mark.slow),
-    pytest.param(("2.14.10", "2.15.3"), marks=pytest.mark.slow),
+    pytest.param(("2.14.11", "2.15.4"), marks=pytest.mark.slow),
 ]
 
 
@@ -104,7 +104,7 @@ def test_under_another_name_cut_at_a_time(source, target, name):
         done = restore(target, source.path / name, **options)
         assert done["status"] == "created", done
         assert done["selected"]["messages"] == len(wanted) < len(seen)
-        assert done["selected"]["converted"] == ((source.path.name == "2.15.3") != (target.line >= (2, 15)))
+        assert done["selected"]["converted"] == ((source.path.name == "2.15.4") != (target.line >= (2, 15)))
         assert oracle.compare(wanted, oracle.fetch(target, "CUT")) == []
         for consumer in oracle.consumers(target, "CUT").values():
             assert consumer["delivered"]["stream_seq"] <= cut.seq
@@ -226,10 +226,10 @@ def test_an_account_as_of_a_moment(source, target):
 @pytest.mark.parametrize(
     ("newer", "version"),
     [
-        ("2.15.3", "2.10.29"),
-        ("2.14.10", "2.12.15"),
-        pytest.param("2.15.3", "2.14.10", marks=pytest.mark.slow),
-        pytest.param("2.14.10", "2.10.29", marks=pytest.mark.slow),
+        ("2.15.4", "2.10.29"),
+        ("2.14.11", "2.12.15"),
+        pytest.param("2.15.4", "2.14.11", marks=pytest.mark.slow),
+        pytest.param("2.14.11", "2.10.29", marks=pytest.mark.slow),
     ],
 )
 def test_a_whole_account_on_older_lines(sources, newer, version):
@@ -269,7 +269,7 @@ def test_bad_options(source, target, options, text):
 @pytest.mark.parametrize("line", ["2.10.29", pytest.param("2.14.9", marks=pytest.mark.slow), "2.15.2"])
 def test_the_command_line_restores_what_was_rewritten(line, make_server, nats_cli, tmp_path):
     """The other reader of V2 takes what is written here, and the server behind it."""
-    fixture, target = FIXTURES / line / "gaps", make_server(version="2.15.3")
+    fixture, target = FIXTURES / line / "gaps", make_server(version="2.15.4")
     (data,) = fixture.glob("stream.*")
     archive = reader.open_snapshot(data)
     with open(tmp_path / "stream.arc.s2", "w+b") as file:

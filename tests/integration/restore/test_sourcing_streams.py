@@ -71,7 +71,7 @@ def home(request: pytest.FixtureRequest, make_server: MakeServer, make_cluster: 
     return make_server() if request.param == "single" else make_cluster()
 
 
-@pytest.mark.min_server("2.15.3")
+@pytest.mark.min_server("2.15.4")
 @pytest.mark.parametrize("kind", ["limits", "drained", "purged"])
 def test_a_lost_account_twice(home: Server | Cluster, tmp_path: Path, kind: str) -> None:
     scene = Scene(home, retention="workqueue" if kind == "drained" else "limits")
@@ -234,7 +234,7 @@ def test_a_hub_that_cannot_be_listed(server_version: str, tmp_path: Path) -> Non
         scene.publish(1)
 
 
-@pytest.mark.min_server("2.15.3")
+@pytest.mark.min_server("2.15.4")
 def test_an_ordinary_restore_has_no_warning(home: Server | Cluster, tmp_path: Path) -> None:
     scene = Scene(home)
     replicas = scene.replicas
@@ -258,7 +258,7 @@ def test_an_ordinary_restore_has_no_warning(home: Server | Cluster, tmp_path: Pa
     assert not causes(rounds.restore_account(home, tmp_path / "APP", on_conflict="replace"))
 
 
-@pytest.mark.parametrize("version", ["2.14.10", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.14.11", "2.15.4"])
 def test_a_merge_does_not_copy_an_overwritten_value_again(
     make_server: MakeServer, tmp_path: Path, version: str
 ) -> None:

@@ -21,7 +21,7 @@ HOUR = 3600 * 10**9
 LIMITED = User("limited", permissions={"publish": {"deny": ["$JS.API.STREAM.LEADER.STEPDOWN.*"]}})
 
 
-@pytest.fixture(scope="module", params=["2.10.29", "2.12.15", "2.14.10"])
+@pytest.fixture(scope="module", params=["2.10.29", "2.12.15", "2.14.11"])
 def servers(request):
     with Cluster(Options(version=request.param, users=(LIMITED,))) as found:
         yield found

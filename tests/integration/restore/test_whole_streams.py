@@ -27,8 +27,8 @@ NUMBERS = {hashlib.sha256(str(number).encode()).hexdigest(): number for number i
 KEYS = {"src": "ORIGIN.>", "dest": "Q.>"}
 PLACES = [
     "newest",
-    *(pytest.param(one, marks=SLOW) for one in ("2.14.10", "2.12.15", "2.10.29")),
-    *(pytest.param(f"{one} x3", marks=SLOW) for one in ("newest", "2.14.10", "2.12.15")),
+    *(pytest.param(one, marks=SLOW) for one in ("2.14.11", "2.12.15", "2.10.29")),
+    *(pytest.param(f"{one} x3", marks=SLOW) for one in ("newest", "2.14.11", "2.12.15")),
 ]
 WAYS = ["full", "increment", *(pytest.param(one, marks=SLOW) for one in ("merged", "command line"))]
 
@@ -599,7 +599,7 @@ def test_the_command_line_restores_given_up_jobs_of_a_merged_backup(scene, nats_
 
 
 @SLOW
-@pytest.mark.parametrize("version", ["newest", "2.14.10"])
+@pytest.mark.parametrize("version", ["newest", "2.14.11"])
 def test_streams_of_another_domain(version, server_version, tmp_path):
     with Sites(server_version if version == "newest" else version) as sites:
         here, there = Scene(sites.origin, tmp_path), Scene(sites.standby, tmp_path)
@@ -654,7 +654,7 @@ def test_a_user_who_may_not_delete_messages(server_version, tmp_path):
 @pytest.mark.parametrize("lost", [("Q",), ("COPY", "Q")])
 @pytest.mark.parametrize("copy", [{"sources": [{"name": "Q"}]}, {"mirror": {"name": "Q"}}], ids=str)
 def test_jobs_wait_for_a_worker_in_memory_although_a_copy_has_read_them(make_cluster, tmp_path, copy, lost):
-    cluster = make_cluster(version="2.14.10")
+    cluster = make_cluster(version="2.14.11")
     rounds.create_stream(cluster, "Q", retention="workqueue", num_replicas=3)
     rounds.create_consumers(cluster, "Q", ["worker"], mem_storage=True)
     rounds.create_stream(cluster, "COPY", num_replicas=3, **copy)
@@ -724,7 +724,7 @@ def test_a_queue_and_its_copy_are_replaced_together(make_cluster, tmp_path):
 
 
 def test_a_worker_in_memory_that_has_passed_the_jobs_of_others(make_server, tmp_path):
-    scene = Scene(make_server(version="2.14.10"), tmp_path)
+    scene = Scene(make_server(version="2.14.11"), tmp_path)
     scene.create("Q", retention="workqueue")
     scene.consumer("Q", "worker", filter_subject="Q.a", mem_storage=True)
     scene.publish("Q.b", 1)

@@ -48,7 +48,7 @@ def compared(state: dict) -> dict:
     return {key: state.get(key, 0) for key in STATE if state["last_seq"]}
 
 
-@pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.14.10", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.14.11", "2.15.4"])
 def test_the_command_line_restores_them(version, nats_cli, tmp_path):
     with Server(Options(version=version)) as server:
         for name in STREAMS:
@@ -83,7 +83,7 @@ ODD = [
 ODD_STATE = {"messages": len(ODD), "first_seq": 5, "last_seq": 3_000_000_500, "last_ts": "2026-01-01T00:00:00.5Z"}
 
 
-@pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.14.10", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.14.11", "2.15.4"])
 def test_gaps_of_every_size(version, nats_cli, tmp_path):
     """Deleted messages at the head, the tail, and billions inside; a restart right after the restore."""
     config = {"name": "ODD", "subjects": ["odd.>"], "storage": "file", "retention": "limits", "num_replicas": 1}

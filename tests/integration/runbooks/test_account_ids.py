@@ -217,7 +217,7 @@ def test_an_account_without_a_login_needs_one(tenants: Tenants) -> None:
 
 @pytest.mark.parametrize("verb", ["node_loss", "quorum_loss"])
 def test_a_repair_after_a_swap(make_cluster: Any, tmp_path: Path, verb: str) -> None:
-    cluster = make_cluster(auth="jwt", users=USERS, tags=kit.tags(3), version="2.15.3")
+    cluster = make_cluster(auth="jwt", users=USERS, tags=kit.tags(3), version="2.15.4")
     tenants = Tenants(cluster, tmp_path).stock(red="n2", blue="n1")
     tenants.fill("red", 3)
     tenants.run("assess")

@@ -139,7 +139,7 @@ def test_a_planned_switch(server_version: str, tmp_path: Path) -> None:
 
 
 def test_a_lost_quorum(make_cluster: MakeCluster, tmp_path: Path) -> None:
-    cluster: Any = make_cluster(size=3, version="2.15.3")
+    cluster: Any = make_cluster(size=3, version="2.15.4")
     faults.fill(cluster, "A", 1000, message=100, num_replicas=3)
     controller = Controller(cluster.node("n1"), tmp_path)
     assert not controller.run("NATS backup").code

@@ -90,7 +90,7 @@ def test_assess_warns_of_too_few_routes(make_supervised, tmp_path, all_routes):
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_no_second_empty_server_starts_with_too_few_routes(make_supervised, apps, tmp_path):
-    cluster = make_supervised(all_routes=False, version="2.14.10")
+    cluster = make_supervised(all_routes=False, version="2.14.11")
     app = lose_two(cluster, apps)
     runbooks = Runbooks(cluster, tmp_path, jetstream_commands=cluster.commands())
     third = cluster.node("n3").pid

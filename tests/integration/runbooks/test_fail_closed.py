@@ -123,7 +123,7 @@ def one_tenant(stage):
     return site, tenant_runbooks(site)
 
 
-def damaged_cluster(stage, size, version="2.15.3"):
+def damaged_cluster(stage, size, version="2.15.4"):
     """A cluster in which only n2 has the stream ONE, and only n1 the stream MINE."""
     cluster = stage.make_supervised(size=size, version=version, tags=kit.tags(size))
     stocked(cluster, stage.apps, "n2")
@@ -205,14 +205,14 @@ def node_loss(stage):
     cluster.hold("n2")
     yield runbooks, {"node_loss_server": "n2", "node_loss_confirm_dead": "n2", "node_loss_disk": "intact"}
     cluster.close()
-    cluster, runbooks = damaged_cluster(stage, 4, "2.14.10")
+    cluster, runbooks = damaged_cluster(stage, 4, "2.14.11")
     kit.not_leader(cluster, "n2")
     cluster.hold("n2")
     yield runbooks, {"node_loss_server": "n2", "node_loss_confirm_dead": "n2", "node_loss_disk": "lost"}
 
 
 def quorum_loss(stage):
-    for version in ("2.15.3", "2.14.10"):
+    for version in ("2.15.4", "2.14.11"):
         cluster, runbooks = damaged_cluster(stage, 3, version)
         cluster.hold("n2", "n3")
         yield runbooks, {"quorum_loss_dead": ["n2", "n3"], "quorum_loss_confirm_dead": ["n2", "n3"]}

@@ -77,7 +77,7 @@ def test_next_shows_the_choices_and_counts_the_loss(make_supervised: Any, apps: 
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("version", ["2.15.3", "2.14.10"])
+@pytest.mark.parametrize("version", ["2.15.4", "2.14.11"])
 def test_next_leads_to_the_removal(make_supervised: Any, apps: list[kit.App], tmp_path: Path, version: str) -> None:
     cluster = make_supervised(version=version, tags=kit.tags(3))
     app = stocked(cluster, apps, single=True)
@@ -96,7 +96,7 @@ def test_next_leads_to_the_removal(make_supervised: Any, apps: list[kit.App], tm
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_next_restores_the_quorum(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
-    cluster = make_cluster(version="2.15.3", tags=kit.tags(3))
+    cluster = make_cluster(version="2.15.4", tags=kit.tags(3))
     app, operator = stocked(cluster, apps, single=True), Operator(Runbooks(cluster, tmp_path))
     assert operator.books.run("backup").code == 0
     app.fill("ONE", 7)
@@ -113,7 +113,7 @@ def test_next_restores_the_quorum(make_cluster: Any, apps: list[kit.App], tmp_pa
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("version", ["2.15.3", "2.14.10"])
+@pytest.mark.parametrize("version", ["2.15.4", "2.14.11"])
 @pytest.mark.parametrize(("single", "backups"), [(True, False), (True, True), (False, False)])
 def test_without_a_picture(
     make_supervised: Any, apps: list[kit.App], tmp_path: Path, version: str, single: bool, backups: bool

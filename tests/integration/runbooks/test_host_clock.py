@@ -55,7 +55,7 @@ def test_cluster_loss(make_server, tmp_path, skew):
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(("runbook", "dead"), [("node_loss", ["n3"]), ("quorum_loss", ["n2", "n3"])])
 def test_repairs(make_cluster, tmp_path, runbook, dead):
-    cluster = make_cluster(version="2.15.3", tags=kit.tags(3))
+    cluster = make_cluster(version="2.15.4", tags=kit.tags(3))
     books = runbooks_of(cluster, tmp_path, SKEW)
     for name in ("EMPTY", "S"):
         rounds.create_stream(cluster, name, max_age=2 * HOUR * 10**9, placement={"tags": ["only:n3"]})

@@ -51,7 +51,7 @@ def test_a_peer_id_gets_the_same_report_as_a_name(make_cluster: Any, apps: list[
     assert runbooks.run("node_loss", **lost_disk("n3")).report["outcome"] == "nothing_to_do"
 
 
-@pytest.mark.parametrize(("version", "killed"), [("2.14.10", True), ("2.15.3", True), ("2.10.29", False)])
+@pytest.mark.parametrize(("version", "killed"), [("2.14.11", True), ("2.15.4", True), ("2.10.29", False)])
 def test_a_watcher_on_a_dead_server_is_no_loss(
     make_cluster: Any, apps: list[kit.App], tmp_path: Path, version: str, killed: bool
 ) -> None:

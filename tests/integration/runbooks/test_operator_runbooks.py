@@ -53,7 +53,7 @@ class Team:
 
 
 @CALLED
-@pytest.mark.parametrize("version", ["2.15.3", "2.12.15"])
+@pytest.mark.parametrize("version", ["2.15.4", "2.12.15"])
 def test_evacuate(make_cluster: Any, apps: list[kit.App], tmp_path: Path, called: str, version: str) -> None:
     team = Team(make_cluster, apps, tmp_path, called, size=4, version=version)
     team.stock("n2")
@@ -83,7 +83,7 @@ def test_salvage(make_cluster: Any, apps: list[kit.App], tmp_path: Path, called:
 
 @CALLED
 def test_quorum_loss(make_cluster: Any, apps: list[kit.App], tmp_path: Path, called: str) -> None:
-    team = Team(make_cluster, apps, tmp_path, called, size=3, version="2.15.3")
+    team = Team(make_cluster, apps, tmp_path, called, size=3, version="2.15.4")
     team.stock("n2")
     ok(team.books().run("backup"))
     for name in ("n2", "n3"):
@@ -97,7 +97,7 @@ def test_quorum_loss(make_cluster: Any, apps: list[kit.App], tmp_path: Path, cal
 
 @CALLED
 def test_cluster_loss(make_cluster: Any, apps: list[kit.App], tmp_path: Path, called: str) -> None:
-    team = Team(make_cluster, apps, tmp_path, called, size=3, version="2.15.3")
+    team = Team(make_cluster, apps, tmp_path, called, size=3, version="2.15.4")
     team.stock("n2")
     ok(team.books().run("backup"))
     for node in team.cluster.nodes:

@@ -62,7 +62,7 @@ def test_a_server_is_emptied_under_load(make_cluster: Any, apps: list[kit.App], 
 
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("version", ["2.15.3", "2.12.15"])
+@pytest.mark.parametrize("version", ["2.15.4", "2.12.15"])
 def test_names_check_mode_and_a_second_run(
     make_cluster: Any, apps: list[kit.App], tmp_path: Path, version: str
 ) -> None:
@@ -90,7 +90,7 @@ def test_names_check_mode_and_a_second_run(
 
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
-    "version", ["2.15.3", *(pytest.param(one, marks=pytest.mark.slow) for one in several.LINES[1:])]
+    "version", ["2.15.4", *(pytest.param(one, marks=pytest.mark.slow) for one in several.LINES[1:])]
 )
 def test_the_second_of_two_runs_takes_back_the_first(
     make_supervised: Any, apps: list[kit.App], tmp_path: Path, version: str
@@ -140,7 +140,7 @@ def test_several_servers_keep_copies_that_nobody_can_take(
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("version", ["2.15.3", "2.14.10"])
+@pytest.mark.parametrize("version", ["2.15.4", "2.14.11"])
 def test_of_three_servers_only_the_only_copies_move(
     make_supervised: Any, apps: list[kit.App], tmp_path: Path, version: str
 ) -> None:

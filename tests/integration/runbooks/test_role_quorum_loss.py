@@ -42,7 +42,7 @@ def back_up(cluster: Any, runbooks: Runbooks) -> None:
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_two_of_three_are_gone(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
-    cluster = make_cluster(size=3, version="2.15.3", tags=kit.tags(3))
+    cluster = make_cluster(size=3, version="2.15.4", tags=kit.tags(3))
     app = stocked(cluster, apps, "n2")
     runbooks = Runbooks(cluster, tmp_path, jetstream_save_path=str(tmp_path / "saved"))
     back_up(cluster, runbooks)
@@ -70,7 +70,7 @@ def test_two_of_three_are_gone(make_cluster: Any, apps: list[kit.App], tmp_path:
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_without_backups_a_stream_may_wait_for_a_server(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
-    cluster = make_cluster(size=3, version="2.15.3", tags=kit.tags(3))
+    cluster = make_cluster(size=3, version="2.15.4", tags=kit.tags(3))
     app = stocked(cluster, apps, "n2")
     runbooks = Runbooks(cluster, tmp_path, jetstream_save_path=str(tmp_path / "saved"))
     dead = ["n2", "n3"]
@@ -97,7 +97,7 @@ def test_without_backups_a_stream_may_wait_for_a_server(make_cluster: Any, apps:
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_a_stale_survivor_is_refused(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
-    cluster = make_cluster(size=3, version="2.15.3")
+    cluster = make_cluster(size=3, version="2.15.4")
     app = kit.client(apps, cluster)
     app.stream("A", 3)
     app.fill("A", 10)
@@ -125,7 +125,7 @@ def test_a_stale_survivor_is_refused(make_cluster: Any, apps: list[kit.App], tmp
 
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("version", ["2.10.29", "2.11.17", "2.12.15", "2.14.10"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.11.17", "2.12.15", "2.14.11"])
 def test_an_older_line_starts_the_old_names(
     version: str, make_supervised: Any, apps: list[kit.App], tmp_path: Path
 ) -> None:
@@ -160,7 +160,7 @@ def test_an_older_line_starts_the_old_names(
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_a_stream_that_only_the_dead_fit(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
-    cluster = make_cluster(size=3, version="2.15.3", tags=kit.tags(3))
+    cluster = make_cluster(size=3, version="2.15.4", tags=kit.tags(3))
     app = stocked(cluster, apps, "n2")
     app.stream("ZONE", 1, on="n3")
     app.consumer("ZONE", "reader")

@@ -45,7 +45,7 @@ def test_a_server_gets_a_new_disk(make_supervised, apps, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.timeout(1500)
-@pytest.mark.parametrize("version", ["2.10.29", "2.14.10", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.14.11", "2.15.4"])
 def test_all_disks_also_after_a_kill(make_supervised, apps, tmp_path, version):
     cluster = make_supervised(tags=kit.tags(3), version=version)
     app, runbooks = begin(cluster, apps, tmp_path)

@@ -21,8 +21,8 @@ from servers.fixtures import MakeServer
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_any_moment(make_server: MakeServer, tmp_path: Path) -> None:
-    server = make_server(version="2.15.3")
-    runbooks = Runbooks(server, tmp_path, jetstream_server_binary=str(nats_server("2.15.3")))
+    server = make_server(version="2.15.4")
+    runbooks = Runbooks(server, tmp_path, jetstream_server_binary=str(nats_server("2.15.4")))
     history = make_history(server, runbooks.repository / "APP")
     place = f"file://{tmp_path}/place"
     sent = run_module("jetstream_backup_copy", {"path": str(history.path), "dest": place, "sets": "all"})

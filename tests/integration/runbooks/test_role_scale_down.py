@@ -16,7 +16,7 @@ LEAVING = ["n4", "n5"]
 
 @pytest.mark.slow
 @pytest.mark.timeout(1500)
-@pytest.mark.parametrize("version", ["2.10.29", "2.14.10", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.10.29", "2.14.11", "2.15.4"])
 def test_five_become_three_also_after_a_kill(make_supervised, apps, tmp_path, version):
     cluster = make_supervised(size=5, tags=kit.tags(5), version=version)
     app = kit.client(apps, cluster)

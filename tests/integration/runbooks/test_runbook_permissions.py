@@ -53,7 +53,7 @@ def lacking(name: str, account: str, column: int, subject: str) -> User:
 @pytest.mark.parametrize(
     ("version", "subject"),
     [
-        ("2.15.3", "$JS.API.SERVER.EVACUATE"),
+        ("2.15.4", "$JS.API.SERVER.EVACUATE"),
         pytest.param("2.12.15", "$JS.API.ACCOUNT.STREAM.MOVE.*.*", marks=pytest.mark.slow),
     ],
 )
@@ -74,7 +74,7 @@ def test_a_right_that_is_missing(make_cluster: Any, apps: list[kit.App], version
         assert kit.server_of(cluster, "ONE") == ["n2"]
 
     refused("few-sys", "only-app", subject.partition("*")[0])
-    if version != "2.15.3":
+    if version != "2.15.4":
         refused("only-sys", "few-app", "$JS.API.STREAM.UPDATE.ONE")
 
 
@@ -104,7 +104,7 @@ def stocked(cluster: Any, apps: list[kit.App]) -> kit.App:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize(("version", "size"), [("2.15.3", 4), ("2.15.3", 3), ("2.14.10", 3), ("2.12.15", 4)])
+@pytest.mark.parametrize(("version", "size"), [("2.15.4", 4), ("2.15.4", 3), ("2.14.11", 3), ("2.12.15", 4)])
 def test_evacuate(make_cluster: Any, apps: list[kit.App], tmp_path: Path, version: str, size: int) -> None:
     cluster = make_cluster(size=size, version=version, users=users("evacuate"), tags=trio(4))
     app = stocked(cluster, apps)
@@ -135,7 +135,7 @@ def test_salvage(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_quorum_loss(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
-    cluster = make_cluster(size=3, version="2.15.3", users=users("quorum_loss"), tags=trio(3))
+    cluster = make_cluster(size=3, version="2.15.4", users=users("quorum_loss"), tags=trio(3))
     app = stocked(cluster, apps)
     books = runbooks(cluster, tmp_path)
     books.repository.mkdir()

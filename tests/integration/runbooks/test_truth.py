@@ -58,7 +58,7 @@ def gone(app: kit.App, *names: str) -> None:
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_a_recovery_that_could_not_bring_a_stream_back(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
-    cluster = make_cluster(size=3, version="2.15.3", tags=kit.tags(3))
+    cluster = make_cluster(size=3, version="2.15.4", tags=kit.tags(3))
     app = on_three(cluster, apps, "n2")
     runbooks = Runbooks(cluster, tmp_path, jetstream_save_path=str(tmp_path / "saved"), assess_sample_interval=0.1)
     assert runbooks.run("backup").code == 0

@@ -54,7 +54,7 @@ def test_a_damaged_newest_set_is_named(make_server, server_version, tmp_path):
 def test_node_loss_fails_until_the_second_dead_server_is_removed(make_cluster, apps, tmp_path):
     """Before 2.15, the first removal already gives the stream its quorum back."""
     tags = {name: ["doomed"] if name in ("n3", "n4", "n5") else [] for name in ("n1", "n2", "n3", "n4", "n5")}
-    cluster = make_cluster(size=5, version="2.15.3", tags=tags)
+    cluster = make_cluster(size=5, version="2.15.4", tags=tags)
     app = kit.client(apps, cluster)
     app.stream("A", 3, placement={"tags": ["doomed"]})
     kit.until_placed(cluster, "A", 3)

@@ -196,7 +196,7 @@ def test_node_loss(make_cluster: Any, apps: list[kit.App], s3: ObjectStore, tmp_
 
 @pytest.mark.slow
 def test_quorum_loss(make_cluster: Any, apps: list[kit.App], s3: ObjectStore, tmp_path: Path) -> None:
-    cluster = make_cluster(size=3, version="2.15.3", tags=kit.tags(3))
+    cluster = make_cluster(size=3, version="2.15.4", tags=kit.tags(3))
     app = test_role_quorum_loss.stocked(cluster, apps, "n2")
     jobs, dead = Jobs(cluster, s3, tmp_path), ["n2", "n3"]
     jobs.back_up()
@@ -215,7 +215,7 @@ def test_quorum_loss(make_cluster: Any, apps: list[kit.App], s3: ObjectStore, tm
 @pytest.mark.slow
 @pytest.mark.parametrize(("runbook", "dead"), [("node_loss", ["n2"]), ("quorum_loss", ["n2", "n3"])])
 def test_a_local_repository_with_the_saved_state_of_a_store(make_cluster, apps, s3, tmp_path, runbook, dead):
-    cluster = make_cluster(size=3, version="2.15.3", tags=kit.tags(3))
+    cluster = make_cluster(size=3, version="2.15.4", tags=kit.tags(3))
     app = test_role_quorum_loss.stocked(cluster, apps, "n2")
     jobs, local = Jobs(cluster, s3, tmp_path), tmp_path / "local"
     # A module that gets no login must not look for one elsewhere.

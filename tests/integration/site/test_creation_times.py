@@ -29,7 +29,7 @@ def creation_times(cluster, stream):
 
 @pytest.mark.slow
 def test_a_seeded_mirror_and_a_demoted_origin_have_one_creation_time(tmp_path):
-    with Sites("2.15.3", size=3) as sites:
+    with Sites("2.15.4", size=3) as sites:
         mirror_kit.create(sites.origin, "ORDERS", num_replicas=3)
         mirror_kit.consumer(sites.origin, "ORDERS", "worker")
         mirror_kit.publish(sites.origin, "orders.x", 5)

@@ -15,7 +15,7 @@ from integration.site import promotion_kit as kit
 from servers import oracle, wait_for
 from servers.sites import Sites
 
-LINES = ["2.12.15", "2.14.10", "2.15.3"]
+LINES = ["2.12.15", "2.14.11", "2.15.4"]
 POLICIES = ("all", "new", "last", "last_per_subject")
 ORDERS = {"name": "ORDERS", "subjects": ["orders.>"]}
 COPY = {"name": "COPY", "sources": [{"name": "ORDERS"}]}
@@ -106,7 +106,7 @@ def test_a_sourcing_stream_copies_nothing_twice_after_its_declaration_and_a_rest
 
 
 def test_a_sourcing_stream_that_moves_later_than_its_source(tmp_path):
-    with Sites("2.15.3") as sites:
+    with Sites("2.15.4") as sites:
         a, b = sites.origin, sites.standby
         declare(a, ORDERS, COPY)
         kit.publish(a, "orders.old", 1)
@@ -122,7 +122,7 @@ def test_a_sourcing_stream_that_moves_later_than_its_source(tmp_path):
 
 
 def test_what_a_restored_successor_deletes_stays_deleted(tmp_path):
-    with Sites("2.15.3") as sites:
+    with Sites("2.15.4") as sites:
         a, b = sites.origin, sites.standby
         declare(a, ORDERS, consumers=[consumer("late", "new")])
         kit.publish(a, "orders.old", 1)
@@ -163,7 +163,7 @@ def test_settings_that_a_mirror_lacks_and_notes_of_earlier_releases(sites, tmp_p
 
 
 def test_a_failover_without_room_for_a_backup_names_the_declarations_that_fail(tmp_path):
-    with Sites("2.15.3") as sites:
+    with Sites("2.15.4") as sites:
         a, b = sites.origin, sites.standby
         declare(a, ORDERS, COPY, consumers=[consumer("late", "new")])
         kit.publish(a, "orders.old", 1, 2)

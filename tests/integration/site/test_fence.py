@@ -69,7 +69,7 @@ def test_the_pauses_of_users_outlast_a_fence(server_version, tmp_path):
         assert [pause_of(b, "LOG", name) for name in ("running", "waiting")] == wanted
 
 
-@pytest.mark.parametrize("version", ["2.14.10", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.14.11", "2.15.4"])
 def test_only_the_new_site_fires_a_schedule(version, tmp_path):
     with Sites(version) as sites:
         a, b = sites.origin, sites.standby

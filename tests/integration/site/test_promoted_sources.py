@@ -16,7 +16,7 @@ from servers import oracle, wait_for
 from servers.sites import Sites
 
 # 2.15 goes by the configuration, older lines by the last copy.
-pytestmark = pytest.mark.parametrize("version", ["2.14.10", "2.15.3"])
+pytestmark = pytest.mark.parametrize("version", ["2.14.11", "2.15.4"])
 
 
 def make(site, *, own_consumer=False, **config):
@@ -233,4 +233,4 @@ def test_copies_that_went_before_a_sync_that_could_not_prove_the_position(versio
         done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
         again = "orders.deleted" in until_copied(b, "orders.new")
         warning = warned(done, cause="copies_deleted", origin="ORDERS", first_seq=2)
-        assert again == (version == "2.14.10") == bool(warning)
+        assert again == (version == "2.14.11") == bool(warning)

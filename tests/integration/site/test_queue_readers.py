@@ -27,7 +27,7 @@ def require_refusal(sites, path, error):
 
 @pytest.mark.parametrize("retention", ["workqueue", "interest"])
 def test_a_switchover_refuses_a_queue_whose_only_reader_stays(retention, tmp_path):
-    with Sites("2.15.3") as sites:
+    with Sites("2.15.4") as sites:
         a, b = sites.origin, sites.standby
         mirror_kit.create(a, "JOBS", retention=retention)
         oracle.ask(a, "STREAM.CREATE.COPY", {"name": "COPY", "sources": [{"name": "JOBS"}]})

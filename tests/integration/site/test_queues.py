@@ -486,7 +486,7 @@ def test_a_status_that_may_not_list_says_what_it_does_not_know(server_version: s
         assert "$JS.API.CONSUMER.LIST.JOBS" in warned(result, code="not_compared", cause="consumers")
 
 
-@pytest.mark.parametrize(("version", "keeps"), [("2.12.15", True), ("2.14.10", False)])
+@pytest.mark.parametrize(("version", "keeps"), [("2.12.15", True), ("2.14.11", False)])
 def test_a_switch_warns_if_an_interest_stream_will_keep_what_nobody_takes(version, keeps, tmp_path):
     with Sites(version) as sites:
         a, b = sites.origin, sites.standby

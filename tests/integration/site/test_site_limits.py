@@ -146,7 +146,7 @@ def test_a_consumer_still_waits_for_its_start(sites: Sites, tmp_path: Path) -> N
     assert [seq for seq, _count in rounds.take(b, "LATER", "worker", 4)] == [3, 4]
 
 
-@pytest.mark.parametrize("version", ["2.12.15", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.12.15", "2.15.4"])
 def test_a_sealed_object_bucket_keeps_its_objects(version: str, tmp_path: Path) -> None:
     async def fill(client: Any) -> None:
         store = await client.jetstream().create_object_store("files")

@@ -42,7 +42,7 @@ def fail_over(sites, path, *, history=1, dead=True, **config):
     return done
 
 
-@pytest.mark.parametrize("version", ["2.12.15", "2.14.10", "2.15.3"])
+@pytest.mark.parametrize("version", ["2.12.15", "2.14.11", "2.15.4"])
 @pytest.mark.parametrize("options", [{}, {"history": 2}, {"dead": False, "max_bytes": 100_000}], ids=str)
 def test_newer_values_stay(version, options, tmp_path):
     with Sites(version) as sites:
@@ -53,7 +53,7 @@ def test_newer_values_stay(version, options, tmp_path):
 
 
 def test_the_keys_are_named_if_no_restore_can_set_the_position(tmp_path):
-    with Sites("2.14.10") as sites:
+    with Sites("2.14.11") as sites:
         done = fail_over(sites, tmp_path, storage="memory")
         (warning,) = (one for one in done["warning_details"] if one["code"] == "duplicates_possible")
         assert [warning[key] for key in ("stream", "origin", "first_seq", "last_seq")] == ["KV_VIEW", "KV_BASE", 2, 4]

@@ -26,7 +26,7 @@ class Scene:
     """Servers with replicated streams and a backup; the one that leads is killed before a task."""
 
     def __init__(self, make_cluster: Any, apps: list[kit.App], home: Path, size: int = 5) -> None:
-        self.cluster: Cluster = make_cluster(size=size, version="2.15.3", tags=kit.tags(size))
+        self.cluster: Cluster = make_cluster(size=size, version="2.15.4", tags=kit.tags(size))
         self.app = kit.client(apps, self.cluster)
         for name in STREAMS:
             self.app.stream(name, 3)

@@ -37,7 +37,7 @@ def test_two_healthy_servers(make_cluster: Any, apps: list[kit.App]) -> None:
 @pytest.mark.timeout(600)
 def test_one_of_two_dies(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
     """Nothing is removed without a quorum; a rescue and the removal bring the survivor back with all messages."""
-    cluster = make_cluster(size=2, version="2.15.3", tags=kit.tags(2))
+    cluster = make_cluster(size=2, version="2.15.4", tags=kit.tags(2))
     app = kit.client(apps, cluster)
     app.stream("TWO", 2)
     app.stream("ONE", 1, on="n1")

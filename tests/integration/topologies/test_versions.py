@@ -30,11 +30,11 @@ def test_a_server_dies_on_the_way_to_2_14(make_cluster: Any, apps: list[kit.App]
     for name in ("n1", "n2"):
         node = cluster.node(name)
         node.stop()
-        node._program = nats_server("2.14.10")
+        node._program = nats_server("2.14.11")
         node.start(wait=False)
         cluster.wait_ready(60, members=4)
     versions = {node.name: node.monitor("/varz")["version"] for node in cluster.running}
-    assert versions == {"n1": "2.14.10", "n2": "2.14.10", "n3": "2.12.15", "n4": "2.12.15"}
+    assert versions == {"n1": "2.14.11", "n2": "2.14.11", "n3": "2.12.15", "n4": "2.12.15"}
     if cluster.wait_meta_leader().name != leader:
         assert kit.run("leader_stepdown", cluster, preferred=leader)["leader"] == leader
     info = kit.run("cluster_info", cluster)

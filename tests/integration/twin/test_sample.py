@@ -69,7 +69,7 @@ def test_the_twins_stay_equal_after_an_apply(seed):
 
 
 # Merges into a purged stream, one that was created again, and a work queue; a restore of keys; a pipeline.
-UNDO = ((102, "2.12.15"), (86, "2.15.3"), (197, "2.15.3"), (99, "2.15.3"), (207, "2.15.3"))
+UNDO = ((102, "2.12.15"), (86, "2.15.4"), (197, "2.15.4"), (99, "2.15.4"), (207, "2.15.4"))
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,7 @@ REPAIRS = {
 @pytest.mark.parametrize("verb", REPAIRS)
 def test_a_repair_restores_the_lost_stream(verb, core, make_cluster, apps, tmp_path):
     size, dead, variables = REPAIRS[verb]
-    cluster = make_cluster(size=size, version="2.15.3", tags=kit.tags(size))
+    cluster = make_cluster(size=size, version="2.15.4", tags=kit.tags(size))
     app, runbooks = stocked(cluster, apps, "n2"), Runbooks(cluster, tmp_path)
     back_up(cluster, runbooks)
     for name in dead:
