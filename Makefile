@@ -21,7 +21,7 @@ small-environment = python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m 
   "$$python" tests/tools/environment.py .cache/venv-$(1) tests/requirements/$(1).txt && wait
 
 .PHONY: help demo test test-ci test-full tiers lint format unit integration molecule generate docs build clean
-.PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin lifetime incidents chaos histories quotas fuzz coverage mutants
+.PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin lifetime incidents chaos histories quotas conditions fuzz coverage mutants
 .PHONY: bench bench-scale bench-large bench-check
 .PHONY: version changelog add-release requirements recordings record venv
 
@@ -123,8 +123,11 @@ chaos: venv ## inject every fault into every operation (CHAOS=operations, answer
 histories: venv ## back up streams with random histories (HISTORIES_ARGS: --count, --first, --version, --cluster, --shrink)
 	@$(RUN) -m integration.histories.run $(HISTORIES_ARGS)
 
-quotas: venv ## restore into random quotas, tiers and mixes of versions (QUOTAS_ARGS: --count, --first, --cluster)
+quotas: venv ## restore into random quotas, tiers and mixes of versions (QUOTAS_ARGS: --count, --first, --cluster, --jobs)
 	@$(RUN) -m integration.restore.quotas $(QUOTAS_ARGS)
+
+conditions: venv ## compare the core jobs with the nats CLI under random settings, outages and traffic (CONDITIONS_ARGS: as for quotas)
+	@$(RUN) -m integration.conditions.jobs $(CONDITIONS_ARGS)
 
 fuzz: venv ## verify 10,000 corrupted backups (FUZZ_ARGS: --cases, --first, --seed, --seconds)
 	@$(RUN) -m tools.fuzz $(FUZZ_ARGS)

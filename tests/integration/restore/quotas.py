@@ -14,10 +14,12 @@ from __future__ import annotations
 import argparse
 import contextlib
 import dataclasses
+import multiprocessing
 import random
 import tempfile
 import traceback
 from collections import Counter
+from concurrent.futures import ProcessPoolExecutor, as_completed
 from pathlib import Path
 
 from chaos.driver import drive
@@ -258,23 +260,29 @@ def _require_same(found, wanted, warnings, said):
     assert oracle.compare(wanted, found) == [], said
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+def _played(play_case, case):
+    try:
+        with tempfile.TemporaryDirectory(prefix="natsops-quotas-") as folder:
+            return play_case(case, Path(folder)), ""
+    except Exception:
+        return "FAILED", f"{case}\n{traceback.format_exc(limit=-2)}"
+
+
+def main(draw_case=draw, play_case=play, description=__doc__):
+    """Play a range of seeds. `play_case` returns the outcome of a case, or raises."""
+    parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--count", type=int, default=20)
     parser.add_argument("--cluster", action="store_true")
+    parser.add_argument("--jobs", type=int, default=1, help="seeds at once")
     arguments = parser.parse_args()
-    outcomes = Counter()
-    for seed in range(arguments.first, arguments.first + arguments.count):
-        case = draw(seed, clustered=arguments.cluster)
-        try:
-            with tempfile.TemporaryDirectory(prefix="natsops-quotas-") as folder:
-                outcome = play(case, Path(folder))
-        except Exception:
-            outcome = "FAILED"
-            print(case, traceback.format_exc(limit=-2), sep="\n")
-        outcomes[outcome] += 1
-        print(seed, outcome, flush=True)
+    outcomes, seeds = Counter(), range(arguments.first, arguments.first + arguments.count)
+    with ProcessPoolExecutor(arguments.jobs, multiprocessing.get_context("spawn")) as pool:
+        playing = {pool.submit(_played, play_case, draw_case(one, clustered=arguments.cluster)): one for one in seeds}
+        for done in as_completed(playing):
+            outcome, failure = done.result()
+            outcomes[outcome] += 1
+            print(f"{failure}{playing[done]} {outcome}", flush=True)
     print(dict(outcomes))
     return 1 if outcomes["FAILED"] else 0
 

@@ -1,0 +1,178 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Runs the core jobs beside the `nats` CLI, under random production conditions.
+
+    make conditions CONDITIONS_ARGS='--first 0 --count 200 --jobs 8'
+
+A job succeeds if a plain client finds what it should. If it fails, the CLI gets the same task in the same conditions.
+Its success is a finding, unless the client observes a loss. If it fails too, our error must name the cause.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import shutil
+
+from integration.conditions.draws import draw, servers_of
+from integration.conditions.scene import Scene
+from integration.restore import quotas
+from servers import Options, Server, oracle
+from servers.ansible import run_module
+
+#: What the CLI prints for a cause, and what our error must have then.
+CAUSES = {
+    r"no suitable peers": r"no suitable peers|offline|max_ha_assets",
+}
+#: Backups of each tool while consumers come and go, because only some of them meet one that is closing.
+_REPEATS = 8
+_TIMEOUT = 400
+
+
+class Jobs:
+    def __init__(self, scene, folder):
+        self.scene, self.case, self.folder = scene, scene.case, folder
+        self.cli = oracle.Cli()
+        self.findings, self.refusals = [], []
+        self.saved = scene.picture(scene.names())
+
+    def _module(self, name, user="app", **options):
+        self.scene.disturb()
+        return run_module(f"jetstream_{name}", {**self.scene.connection(user), **options}, timeout=_TIMEOUT)
+
+    def _cli(self, *arguments, user="app"):
+        """What the CLI has printed if it failed; otherwise nothing."""
+        self.scene.disturb()
+        done = self.cli.run(self.scene, *arguments, user=user, check=False, timeout=_TIMEOUT)
+        return f"exit {done.returncode}: {done.stderr}{done.stdout[-300:]}" if done.returncode else ""
+
+    def _judge(self, job, ours, theirs):
+        """`ours`: our error. `theirs`: that of the CLI, or the loss that it has caused."""
+        if not theirs:
+            self.findings.append(f"{job}: only the CLI succeeds. {ours}")
+        elif not any(re.search(cause, theirs) and re.search(words, ours) for cause, words in CAUSES.items()):
+            self.findings.append(f"{job}: the error does not name the cause. Ours: {ours} The CLI's: {theirs}")
+        else:
+            self.refusals.append(job)
+
+    def _differences(self, wanted, names):
+        return "; ".join(oracle.compare(wanted, self.scene.picture(names), limit=3))
+
+    def back_up(self, kind, *stream):
+        """`kind`: stream or account. Returns whether we have a backup."""
+        repeats = _REPEATS if self.case.short_lived_consumers else 1
+        path, theirs = self.folder / kind, self.folder / f"cli-{kind}"
+        errors = []
+        for _repeat in range(repeats):
+            shutil.rmtree(self.folder / "new", ignore_errors=True)
+            options = {"path": str(self.folder / "new"), **({"stream": stream[0]} if stream else {})}
+            done = self._module(f"{kind}_backup", **options)
+            if done.get("failed"):
+                errors.append(done["msg"])
+            else:
+                shutil.rmtree(path, ignore_errors=True)
+                (self.folder / "new").rename(path)
+        # The CLI gets as many attempts as we had.
+        for _repeat in range(repeats):
+            shutil.rmtree(theirs, ignore_errors=True)
+            if not (failure := self._cli("backup", kind, *stream, theirs, *([] if stream else ["--force"]))):
+                break
+        if errors:
+            self._judge(f"{kind} backup", f"{len(errors)} of {repeats}: {errors[0]}", failure)
+        return path.exists()
+
+    def restore(self, kind, names, operation="create"):
+        wanted = {name: self.saved[name] for name in names}
+        options = {"path": str(self.folder / kind), "safety_path": str(self.folder / "safety")}
+        if operation == "create":
+            self.scene.delete(names)
+        else:
+            self.scene.purge_half()
+            options["on_conflict"] = "merge" if operation == "merge" else "replace"
+        if operation == "rollback":
+            wanted = self.scene.picture(names)
+            self.scene.disturb()
+            done = quotas.run_restore({**self.scene.connection(), **options}, breaks=True)
+            failed = done.get("now") != "old stream put back"
+        else:
+            done = self._module(f"{kind}_restore", **options)
+            failed = done.get("failed")
+        if not failed:
+            if differences := self._differences(wanted, names):
+                self.findings.append(f"{kind} {operation}: it succeeds, but {differences}. {done.get('warnings')}")
+            return
+        self.scene.delete(names)
+        failure = self._cli("backup", "restore", kind, self.folder / f"cli-{kind}")
+        saved = {name: self.saved[name] for name in names}
+        self._judge(f"{kind} {operation}", done["msg"], failure or self._differences(saved, names))
+
+    def drill(self):
+        """The CLI's drill is a restore into an empty server."""
+        newest = max(self.scene.nodes, key=lambda node: node.program.parent.name)
+        options = {"path": str(self.folder / "account"), "server_binary": str(newest.program)}
+        done = run_module("jetstream_backup_drill", options, timeout=_TIMEOUT)
+        if done.get("failed"):
+            with Server(Options(version=max(self.case.versions))) as server:
+                restores = [
+                    self.cli.run(server, "backup", "restore", "stream", path, "--replicas=1", check=False)
+                    for path in (self.folder / "account").iterdir()
+                ]
+            self._judge("drill", done["msg"], "".join(one.stderr for one in restores if one.returncode))
+
+    def remove_peer(self):
+        """Remove a dead server. Any loss that the CLI causes justifies a refusal."""
+        scene = self.scene
+        names = scene.names()
+        before = scene.picture(names)
+        victim = scene.victim = scene.victim or scene.nodes[-1]
+        victim.kill()
+        accounts = [{"name": name.upper(), **scene.setup.module_options(name)} for name in ("app", "other")]
+        options = {**scene.connection("sys"), "peer": victim.name, "fenced": True, "accounts": accounts}
+        done = run_module("jetstream_peer_remove", options, timeout=_TIMEOUT)
+        if not done.get("failed"):
+            if differences := self._differences(before, names):
+                self.findings.append(f"peer removal: it succeeds, but {differences}")
+            return
+        scene.endpoint.wait_meta_leader()
+        arguments = ("server", "cluster", "peer-remove", "--force", victim.name)
+        removal = self.cli.run(scene, *arguments, user="sys", check=False)
+        live = [node.streams() for node in scene.endpoint.running]
+        lost = [name for name in names if not any(one.get(name, {}).get("state", {}).get("last_seq") for one in live)]
+        if not removal.returncode and any(f"APP > {name}" in done["msg"] for name in lost):
+            self.refusals.append("peer removal")
+        else:
+            self._judge("peer removal", done["msg"], removal.stderr if removal.returncode else "")
+
+
+def play(case, folder):
+    """Play a case. Returns which jobs were refused with reason, and raises AssertionError for findings."""
+    with servers_of(case) as endpoint:
+        scene = Scene(case, endpoint)
+        scene.fill()
+        scene.degrade()
+        jobs = Jobs(scene, folder)
+        with contextlib.closing(jobs.cli):
+            try:
+                _run(jobs)
+            except Exception as exc:
+                raise AssertionError("\n".join([*jobs.findings, f"aborted: {exc!r}"])) from exc
+    assert not jobs.findings, "\n".join(jobs.findings)
+    return f"rightly refused: {', '.join(jobs.refusals)}" if jobs.refusals else "succeeded"
+
+
+def _run(jobs):
+    with jobs.scene.traffic():
+        has_stream, has_account = jobs.back_up("stream", "S"), jobs.back_up("account")
+        if has_stream:
+            jobs.restore("stream", ["S"], jobs.case.operation)
+        if has_account:
+            jobs.restore("account", list(jobs.saved))
+    if has_account:
+        jobs.drill()
+    if jobs.case.clustered:
+        jobs.remove_peer()
+
+
+if __name__ == "__main__":
+    raise SystemExit(quotas.main(draw, play, __doc__))
