@@ -21,8 +21,7 @@ from .._base.times import format_time, up_to_microsecond
 from .._nats.api import JetStream
 from .._nats.errors import TooLargeError
 from .._nats.hops import is_far
-from .._nats.listing import is_only_a_name
-from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
+from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue
 from .._nats.release_lines import ServerText
 from .._repository.checks import suspect
 from .._repository.checks.backup import problems_json
@@ -43,11 +42,13 @@ from .._snapshot.report import SnapshotReport
 from .._snapshot.states import time_ns
 from .options import BackupOptions, Transfer
 from .positions import early_edits, hold_positions
-from .preflight import Source, read_sources, server_of, stored_config
+from .preflight import Source, present_consumers, read_sources, server_of, stored_config
 from .receive import Received, Receiver, fitted
 
 # The data has this name until its format is known.
 _DATA = "data"
+# Attempts at a snapshot with consumers.
+_SNAPSHOTS = 3
 # Bytes of a stream that is checked and written without a thread.
 _SMALL = 64 * 1024
 # Bytes of a stream whose V1 message checksums a quick check also compares.
@@ -77,7 +78,7 @@ async def _transfer(
     started = source.info.server_now()
     data = os.path.join(stage, _DATA)
     sources = await read_sources(js, source.info)
-    snapshot, notes = await _receive(js, source, options, sizes, data, worker)
+    snapshot, source = await _receive(js, source, options, sizes, data, worker)
     name, state = source.info.name, snapshot.state
     check = functools.partial(_checked, source, options, data, snapshot)
     try:
@@ -92,7 +93,7 @@ async def _transfer(
         report = counted_if_short(snapshot.config, state, after, early or check(), data)
         report = with_corrupt_records(report, state, data) if options.verify == "quick" else report
         judgement = judge_completeness(source.info, after, snapshot.config, state, report, data)
-        return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes, sources)
+        return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, sources)
 
     # For a small stream, each change of the thread costs as much as a step.
     small = snapshot.writer.in_memory and state.bytes < _SMALL and options.verify != "full"
@@ -101,43 +102,46 @@ async def _transfer(
 
 async def _receive(
     js: JetStream, source: Source, options: BackupOptions, sizes: Transfer, data: str, worker: Worker
-) -> tuple[Received, list[Note]]:
-    """Receive the snapshot; returns it and warnings."""
+) -> tuple[Received, Source]:
+    """Receive the snapshot; returns it, and the source with the consumers and warnings for its manifest."""
 
     async def receive(*, consumers: bool) -> Received:
         receiver = Receiver(js, source.info, sizes, worker)
         amend = functools.partial(early_edits, source) if source.held and source.consumers else None
         return await receiver.receive(data, consumers=consumers, health_check=options.health_check, amend=amend)
 
-    try:
-        return await receive(consumers=options.consumers), [*source.notes]
-    except SnapshotError as exc:
-        # On a clustered 2.15, one consumer that does not answer makes the whole snapshot fail. The messages matter
-        # more than its position, except where consumers decide which messages are kept.
-        limits = source.info.config.get("retention", "limits") == "limits"
-        if ServerText.NO_CONSUMER_STATE not in exc.message or not (limits or await _has_all_consumers(js, source)):
-            raise
-        note = Note(
-            "consumer_not_archived",
-            f"{exc.message} The snapshot was taken without consumers instead. The manifest records their "
-            "configurations and positions.",
-            cause="snapshot_failed",
-            stream=source.info.name,
+    # On a clustered 2.15, one consumer that does not respond makes the whole snapshot fail. Another attempt succeeds if
+    # that consumer was just being created or deleted.
+    failures: list[SnapshotError] = []
+    while True:
+        gives_up = len(failures) == _SNAPSHOTS or len({one.message for one in failures}) < len(failures)
+        try:
+            snapshot = await receive(consumers=options.consumers and not gives_up)
+            break
+        except SnapshotError as exc:
+            if gives_up or ServerText.NO_CONSUMER_STATE not in exc.message:
+                raise
+            failures.append(exc)
+        await worker.call(lambda: remove_file(data))
+    if gives_up:
+        text = (
+            f"{failures[-1].message} The snapshot was taken without consumers instead. The manifest records their "
+            "configurations and positions."
         )
-    await worker.call(lambda: remove_file(data))
-    return await receive(consumers=False), [*source.notes, note]
-
-
-async def _has_all_consumers(js: JetStream, source: Source) -> bool:
-    """Whether the manifest will have every consumer that exists.
-
-    A cluster keeps the name of a consumer that the stream has refused, and then fails each snapshot for it.
-    """
-    listing, known = await js.consumers(source.info.name), {one.name for one in source.consumers or ()}
-    for name in listing.names - known:
-        if not await is_only_a_name(js, source.info.name, name):
-            return False
-    return True
+        note = Note("consumer_not_archived", text, cause="snapshot_failed", stream=source.info.name)
+        source = dataclasses.replace(source, notes=(*source.notes, note))
+    listed = source.consumers or ()
+    if not is_queue(source.info.config) or not (gives_up or snapshot.state.consumer_count != len(listed)):
+        return snapshot, source
+    # The consumers of a queue decide which messages a restore keeps, so the backup needs those that came meanwhile.
+    try:
+        present = await present_consumers(js, source.info.name, listed)
+        if present.missing and gives_up:
+            raise failures[-1]
+    except BaseException:
+        snapshot.writer.abandon()
+        raise
+    return snapshot, dataclasses.replace(source, consumers=present.items, relisted=not present.missing)
 
 
 def _checked(source: Source, options: BackupOptions, data: str, snapshot: Received) -> SnapshotReport:
@@ -165,8 +169,8 @@ def _checked(source: Source, options: BackupOptions, data: str, snapshot: Receiv
 
 
 def _with_consumers(source: Source, state: StreamState, report: SnapshotReport) -> StreamState:
-    """The state of a snapshot. With held positions, it does not count the consumers that came later."""
-    if not source.held:
+    """The state of a snapshot. With held or relisted consumers, it counts those that the backup has."""
+    if not (source.held or source.relisted):
         return state
     names = {one.name for one in report.consumers} | {one.name for one in _recorded(source, report)}
     return state.replace(consumer_count=len(names))
@@ -196,7 +200,6 @@ def _write_manifest(
     report: SnapshotReport,
     judgement: Judgement,
     started: str,
-    warnings: list[Note],
     sources: tuple[SourceRecord, ...],
 ) -> StreamResult:
     name = source.info.name
@@ -209,7 +212,7 @@ def _write_manifest(
     os.rename(data, os.path.join(stage, target))
     archived = {consumer.name for consumer in report.consumers}
     records = tuple(ConsumerRecord.of(info, in_archive=info.name in archived) for info in _recorded(source, report))
-    warnings += [
+    warnings = [*source.notes] + [
         Note(
             "consumer_not_archived",
             f"consumer {name} > {record.name}: the server omitted it from the snapshot. A restore recreates it from "

@@ -17,11 +17,11 @@ from .._base.notes import Critical, Note
 from .._base.text import count, duration, is_or_are
 from .._base.times import MAX_SKEW, SECOND
 from .._nats.api import JetStream
-from .._nats.errors import ConnectionLostError, NatsError
+from .._nats.errors import CONSUMER_NOT_FOUND, ApiError, ConnectionLostError, NatsError, RequestTimeoutError
 from .._nats.metadata import MARKER, has_note
-from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
+from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo, is_queue
 from .._nats.release_lines import Line
-from .._nats.replicas import group_view
+from .._nats.replicas import HEARD, group_view
 from .._nats.servers import PING
 from .._nats.unfinished import application_config
 from .._repository.checks.compare import recovery_unfinished
@@ -31,8 +31,6 @@ from .._repository.manifest import SourceRecord, source_records
 
 # How often to ask the leader again, and the seconds before each time. A follower that starts needs a few.
 _LOOKS, _PAUSE = 10, 1.0
-# Nanoseconds. A leader hears a live follower every second, or never if the follower has a longer log.
-_HEARD = 3_000_000_000
 # Seconds for a live server to answer.
 _ANSWER = 2.0
 #: The servers that did not answer. A dead one would cost that time for each empty stream.
@@ -57,6 +55,8 @@ class Source:
     unproven: bool = False
     hidden_by: str = ""
     looks_continued: bool = False
+    #: The consumers were listed again after the snapshot, so the server's count of them is outdated.
+    relisted: bool = False
     #: See `fence_of`. `info` has the configuration without it.
     fence: str = ""
     #: The last recovery point of the earlier backup, if the stream is still as it was then.
@@ -115,17 +115,32 @@ async def read_stream(
 
 
 async def _held(js: JetStream, info: StreamInfo, positions: tuple[ConsumerInfo, ...]) -> tuple[ConsumerInfo, ...]:
-    """The earlier consumers. A queue also needs its new ones to keep its messages: they have acknowledged nothing."""
+    """The earlier consumers. A queue also needs its new ones to keep its messages."""
     if not is_queue(info.config) or len(positions) == info.state.consumer_count:
         return positions
-    listing, earlier = await js.consumers(info.name), {one.name: one for one in positions}
+    return (await present_consumers(js, info.name, positions)).items
+
+
+async def present_consumers(js: JetStream, stream: str, earlier: Iterable[ConsumerInfo]) -> Listing[ConsumerInfo]:
+    """The consumers that exist now, at their `earlier` positions. New ones have acknowledged nothing.
+
+    `missing` names the new ones that do not respond.
+    """
+    listing, known = await js.consumers(stream), {one.name: one for one in earlier}
+    found, silent = list(listing.items), []
+    for name in (*listing.missing, *listing.offline):
+        # A listing also misses a consumer that is just being created or deleted, and one that the stream has refused.
+        try:
+            found.append(known.get(name) or await js.consumer_info(stream, name))
+        except (ApiError, RequestTimeoutError) as exc:
+            silent += [] if exc.err_code == CONSUMER_NOT_FOUND else [name]
     start = {"consumer_seq": 0, "stream_seq": 0}
-    answered = (
-        earlier.get(one.name)
+    consumers = tuple(
+        known.get(one.name)
         or dataclasses.replace(one, delivered=start, ack_floor=start, num_ack_pending=0, num_redelivered=0)
-        for one in listing.items
+        for one in found
     )
-    return (*answered, *(earlier[name] for name in (*listing.missing, *listing.offline) if name in earlier))
+    return Listing(consumers, tuple(silent))
 
 
 def server_of(js: JetStream, source: Source) -> Json:
@@ -231,7 +246,7 @@ def check_memory(js: JetStream, info: StreamInfo) -> None:
 def not_following(info: StreamInfo) -> set[str]:
     """The followers of an empty leader that are not current, without those that it knows to be gone."""
     behind = () if info.last_seq else group_view(info.cluster).behind
-    return {one.name for one in behind if one.name and not one.offline and one.active < _HEARD}
+    return {one.name for one in behind if one.name and not one.offline and one.active < HEARD}
 
 
 async def _answers(js: JetStream, server: str) -> bool:

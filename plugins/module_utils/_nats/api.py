@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import copy
 import dataclasses
@@ -87,6 +88,8 @@ class JetStream:
         #: On the monotonic clock: when this client was made, and when each of its restores had sent all data.
         self.began = time.monotonic()
         self.restored: dict[str, float] = {}
+        #: Seconds to repeat a request that is rejected for lack of a leader.
+        self.election_timeout = 0.0
         self.domain = ""
         self.permissions: Json = {}
         self.knows_user = False
@@ -227,12 +230,18 @@ class JetStream:
             self.domain, self._level = str(info.get("domain") or ""), int((info.get("api") or {}).get("level") or 0)
 
     async def _send_when_ready(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
-        return await retried(
-            lambda: self._send(subject, request, timeout, what),
-            lambda exc: isinstance(exc, ApiError) and self._may_lag(subject, exc),
-            _LAG,
-            pause=0.2,
-        )
+        began = time.monotonic()
+        while True:
+            try:
+                return await self._send(subject, request, timeout, what)
+            except ApiError as exc:
+                waited = time.monotonic() - began
+                if exc.error == "no_quorum" and waited >= self.election_timeout:
+                    self.election_timeout = 0  # it is an outage, so other requests need not wait
+                    raise
+                if exc.error != "no_quorum" and (waited >= _LAG or not self._may_lag(subject, exc)):
+                    raise
+            await asyncio.sleep(0.2)
 
     def _may_lag(self, subject: str, error: ApiError) -> bool:
         """Whether a server may have rejected a request only because it has yet to catch up."""
@@ -253,6 +262,8 @@ class JetStream:
             )
         elif subject.startswith("STREAM."):
             self.link.forget()
+        if self.servers.degraded and timeout is None and _SETTINGS.fullmatch(subject):
+            timeout = max(_ELECTION, self.connection.options.request_timeout)  # the new group may need an election
         try:
             message = await self.connection.request(f"{self.prefix}.{subject}", payload, timeout=timeout, again=again)
         except NoRespondersError as exc:

@@ -17,6 +17,8 @@ from .release_lines import ServerText
 #: Seconds. A new replica can ask for the data before its leader listens, and asks again after 5 s. Until then it is
 #: empty, and the leader calls it current.
 SECOND_REQUEST = 5.5
+#: Nanoseconds. A leader hears a live follower every second, or never if the follower has a longer log.
+HEARD = 3_000_000_000
 _DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 
@@ -54,6 +56,15 @@ class GroupView(t.NamedTuple):
         """The other members that have not caught up. One that is offline can still be called current."""
         return tuple(one for one in self.others if one.offline or not one.current)
 
+    def down(self, live: t.Collection[str]) -> tuple[PeerView, ...]:
+        """The other members whose servers are down. `live`: the servers that have responded, if any were asked.
+
+        A leader calls a crashed server offline only after minutes.
+        """
+        return tuple(
+            one for one in self.behind if one.offline or (live and one.name not in live and not 0 < one.active < HEARD)
+        )
+
 
 _NO_GROUP = GroupView("", "", (), None)
 
@@ -82,7 +93,9 @@ def group_view(cluster: Json | None) -> GroupView:
     return GroupView(cluster.get("name") or "", cluster.get("leader") or "", others, cluster.get("desired"))
 
 
-def why_not_replicated(stream: StreamInfo, consumer: ConsumerInfo | None = None) -> str:
+def why_not_replicated(
+    stream: StreamInfo, consumer: ConsumerInfo | None = None, *, ignored: t.Collection[PeerView] = ()
+) -> str:
     """What a stream, or that consumer of it, lacks, as a part of a sentence. Empty if all its replicas are current."""
     wanted = int(stream.config.get("num_replicas") or 1)
     if consumer is not None:
@@ -93,8 +106,8 @@ def why_not_replicated(stream: StreamInfo, consumer: ConsumerInfo | None = None)
     group = group_view(shown)
     if not group.leader:
         return "it has no leader"
-    if group.behind:
-        return f"it is not current on {listing(one.name or one.peer for one in group.behind)}"
+    if behind := [one for one in group.behind if one not in ignored]:
+        return f"it is not current on {listing(one.name or one.peer for one in behind)}"
     if len(group.others) + 1 != wanted:
         return f"it has {count(len(group.others) + 1, 'replica')} instead of {wanted}"
     placed = (stream.config.get("placement") or {}).get("cluster") if consumer is None else None

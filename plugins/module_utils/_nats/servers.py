@@ -22,6 +22,7 @@ from .connection import Connection
 from .errors import ConnectionLostError, NatsError
 from .model import Json, StreamInfo
 from .release_lines import Line, Version, oldest_with_api_level, parse_version
+from .replicas import group_view
 
 #: Every live server answers any account with its name, cluster, tags and version.
 PING = "$SYS.REQ.ACCOUNT.PING.CONNZ"
@@ -127,6 +128,8 @@ class Survey:
         #: The clusters that have responded. More than one make a super-cluster.
         self.clusters: set[str] = set()
         self._far_until = 0.0
+        #: A server seems to be down. For minutes after a crash, a cluster still chooses it to lead new Raft groups.
+        self.degraded = False
 
     def _connected(self) -> Line:
         return Line.of(str(self._connection.info.get("version", "")))
@@ -174,6 +177,13 @@ class Survey:
         """A server that did not answer has shown by its behaviour that it is no newer than this."""
         self._proven = (version,)
         self._lines.clear()
+
+    def note_replicas(self, replicas: int, streams: t.Iterable[StreamInfo] = ()) -> None:
+        """Set `degraded` if fewer servers have responded than a stream has replicas, or if these streams miss one."""
+        if self.found and not self.degraded:
+            self.degraded = len(self.found) < replicas or any(
+                group_view(one.cluster).down(self.found) for one in streams
+            )
 
     def fitting(self, placement: Json) -> list[Server]:
         """The servers that can get a stream with this placement. Without a cluster in it, the own one is first."""

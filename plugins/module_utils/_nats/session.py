@@ -14,6 +14,8 @@ from .errors import ConnectionLostError
 from .options import Options
 
 T = t.TypeVar("T")
+# Seconds for an election. A follower starts one after at most 9 s.
+_ELECTION = 12.0
 
 
 class Session:
@@ -63,6 +65,7 @@ class Session:
     async def _open(self, options: Options) -> JetStream:
         connection = await connect(options)
         js = JetStream(connection)
+        js.election_timeout = 0 if self._leaderless else _ELECTION
         try:
             await js.start(leaderless=self._leaderless)
         except BaseException:

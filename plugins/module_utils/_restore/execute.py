@@ -83,6 +83,8 @@ class Execution:
         self.choice, self.upload, self.home = plan.choice, job.options.upload, job.home
         #: The server may have begun the restore.
         self.announced = False
+        #: The server has aborted a transfer, because one chunk took it too long.
+        self.was_dropped = False
         #: How many messages the verification has found expired.
         self.expired = 0
         self._paused = False
@@ -158,7 +160,7 @@ class Execution:
         async with fitted(js, self.plan.backup.size, self.upload) as (upload, arrived):
             subject = await self._announce(config)
             answer = await Sender(js, name, subject, upload).send(
-                with_small_blocks(read, upload.chunk_size) if small_blocks else read,
+                with_small_blocks(read, upload.chunk_size, messages=self.was_dropped) if small_blocks else read,
                 arrived,
                 small=self.plan.backup.size <= SMALL,
             )
@@ -224,7 +226,8 @@ class Execution:
         """Undo the phase that has failed. A deleted stream stays deleted: see `rollback.py`."""
         # Without a connection, the server still waits for data. The next attempt removes the rest.
         if self.phase is Phase.SEND and self.announced and not isinstance(failure, ConnectionLostError):
-            await asyncio.shield(remove_failed_restore(self._js, self.plan.name, self._lock))
+            unreceived = isinstance(failure, MisdirectedError)
+            await asyncio.shield(remove_failed_restore(self._js, self.plan.name, self._lock, unreceived=unreceived))
 
     @property
     def _is_marked(self) -> bool:
@@ -317,13 +320,19 @@ class Execution:
         metadata = {**(config.get("metadata") or {}), compare.MARKER: self._lock.marker}
         if config.get("subjects") and config["subjects"] != HOLD.subjects(name):
             await job.replaced.reservation.end(js)  # it would be in the way of this restore too
+        timeout = max(0.0 if js.servers.degraded else 30.0, js.connection.options.request_timeout)
         try:
             async with self.home.directed(js, {**config, "metadata": metadata}) as (api, sent):
                 request, self.announced = {"config": sent, "state": self.plan.backup.state}, True
-                return await api.restore(name, request, timeout=max(30.0, js.connection.options.request_timeout))
+                return await api.restore(name, request, timeout=timeout)
         except MisdirectedError:
             raise
         except RequestTimeoutError as exc:
+            if js.servers.degraded:
+                text = "the cluster assigned the restore to a server that is down"
+                raise MisdirectedError(
+                    f"restore of {name}: {text}", err_code=None, code=None, description=text
+                ) from exc
             if not js.clustered or self.plan.existing is not None or job.options.strays is not None:
                 raise
             # Cleaning up would delete a copy that a server keeps under this name.

@@ -54,6 +54,7 @@ _PATIENCE = 6.0
 async def look_at_target(js: JetStream) -> Target:
     """Ask for everything about the account that restores need."""
     streams = await js.streams()
+    js.servers.note_replicas(1, streams.items)
     reserved = {reserved_for(info): info.config["metadata"] for info in streams.items if reserved_for(info)}
     streams = dataclasses.replace(streams, items=tuple(info for info in streams.items if not reserved_for(info)))
     account = await js.call("INFO", what="JetStream account info")
@@ -167,7 +168,7 @@ async def _checked(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
     checks.check_storage(config, js)
     checks.check_interest(config, backup)
     checks.check_name(backup, plan.existing, js)
-    await checks.check_replicas(config, js)
+    await checks.check_replicas(config, js, checks.known_members(js, job.backup, target.streams.items))
     checks.check_subjects(config, target.streams.items)
     plan = dataclasses.replace(plan, choice=await choose_requests(js, job, plan))
     allow = capacity_for(js, job, plan.existing).allowance(config)

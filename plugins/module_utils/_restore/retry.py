@@ -11,7 +11,7 @@ import dataclasses
 
 from .._base.progress import meter
 from .._base.waiting import Deadline
-from .._nats.account_limits import reserved_by
+from .._nats.account_limits import replicas_of, reserved_by
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, NatsError
 from .._nats.release_lines import WITHOUT_V2, ServerText
@@ -23,6 +23,7 @@ from .home import Home
 from .job import RestoreJob
 from .live.marker import marker_of, seconds_until_dropped
 from .model import Choice, Phase
+from .preflight.checks import check_replicas
 from .preflight.relax import relax_after
 from .preflight.requests import can_rewrite, is_returning
 from .preflight.server_space import is_single
@@ -30,6 +31,9 @@ from .preflight.sizing import resized
 
 # Attempts after lost connections, against others who change the stream, and at one transfer.
 _CONNECTIONS, _RACES, _SENDS = 3, 4, 4
+# Attempts while a server is down. A cluster draws the receiver of a restore from all replicas that it has not yet marked
+# offline, which takes it minutes after a crash.
+_DRAWS = 10
 # Seconds to go on against an application that creates the stream again whenever this run has deleted it.
 _INSIST = 30.0
 # Seconds that the files of a deleted stream may need. The second pause is twice as long.
@@ -46,7 +50,7 @@ class Retries:
 
     def __init__(self) -> None:
         self.began = ""
-        self._losses = self._races = self._sends = 0
+        self._losses = self._races = self._sends = self._draws = 0
         #: The next plan writes the snapshot again, as V1.
         self.as_v1 = False
         self._insist: Deadline | None = None
@@ -69,6 +73,15 @@ class Retries:
             if exc.err_code == NO_PEERS and execution and execution.phase is Phase.SEND and execution.home.target:
                 execution.home = Home()  # another cluster is better than none
                 return Phase.SEND
+            if exc.err_code == NO_PEERS and execution and execution.phase is Phase.SEND and not lacks_space(exc):
+                requests = execution.choice.requests
+                if not (job.replaced.gone or job.rolls_back):
+                    await check_replicas(requests.restore, js)
+                elif requests.may_scale and replicas_of(requests.restore) > 1:
+                    # A server has gone since the probe. The last update reports the replicas that it cannot add.
+                    alone = dataclasses.replace(requests, restore={**requests.restore, "num_replicas": 1})
+                    execution.choice = dataclasses.replace(execution.choice, requests=alone)
+                    return Phase.SEND
             if not (job.rolls_back and self._last_chance):
                 raise
             self._last_chance = False
@@ -107,6 +120,11 @@ class Retries:
             return Phase.RECOVER
         if lacks_space(exc) or exc.error == "maximum_streams_limit":
             return await self._find_space(exc, js, job, execution)
+        if isinstance(exc, MisdirectedError) and js.servers.degraded:
+            self._draws += 1
+            if self._draws >= _DRAWS:
+                raise _server_down(job.name) from exc
+            return Phase.SEND
         if not await self._may_pass(exc, js, execution):
             relaxed = relax_after(exc, execution.choice.requests)
             if relaxed is None and exc.error == "stream_exists":
@@ -164,13 +182,14 @@ class Retries:
     async def _may_pass(self, exc: ApiError, js: JetStream, execution: Execution) -> bool:
         """Whether the same request is worth another try. Returns when the server is ready for it."""
         if ServerText.CLOSED_PIPE in exc.description:
-            # Another restore of the stream, perhaps an aborted one. Or a chunk with thousands of consumers, which kept
-            # the server busy for more than 5 s.
+            # Another restore of the stream, perhaps an aborted one. Or a chunk with thousands of consumers or synced
+            # messages, which kept the server busy for more than 5 s.
             if self._sends:
                 raise _dropped(execution.plan.name, exc) from exc
             small = min(execution.upload.chunk_size or SMALL, SMALL)
             in_flight = min(execution.upload.in_flight or _IN_FLIGHT, _IN_FLIGHT)
             execution.upload = dataclasses.replace(execution.upload, chunk_size=small, in_flight=in_flight)
+            execution.was_dropped = True
             await asyncio.sleep(seconds_until_dropped(js))
             return True
         if ServerText.OTHER_STORE in exc.description and self._sends < _SENDS - 1:
@@ -180,12 +199,20 @@ class Retries:
         return isinstance(exc, MisdirectedError) and self._sends < _SENDS // 2
 
 
+def _server_down(stream: str) -> RestoreError:
+    return RestoreError(
+        f"Cannot restore stream {stream}: the cluster keeps assigning it to a server that is down. Start that server, "
+        "or remove it with the node_loss runbook. The cluster also avoids a crashed server after about 3 minutes.",
+        error="timeout",
+    )
+
+
 def _dropped(stream: str, exc: ApiError) -> RestoreError:
     return RestoreError(
         f"Cannot restore stream {stream}: the server aborted the restore before all data was sent "
         f"({exc.description}). If another host or tool is restoring the stream, wait for it to finish, then run "
-        "again. Otherwise, the stream may have too many consumers for the server: set chunk_size to 1024 and "
-        f"in_flight to {_IN_FLIGHT}.",
+        "again. Otherwise, the server is too slow for the stream's consumers, or for syncing each message: set "
+        f"chunk_size to 1024 and in_flight to {_IN_FLIGHT}.",
         error="restore_dropped",
         err_code=exc.err_code,
     )

@@ -12,10 +12,11 @@ import time
 import typing as t
 
 from .._base.changes import tracker
+from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
 from .._nats.stream_shapes import wrong_in_config
-from .._repository.errors import ConflictError, VerificationError
+from .._repository.errors import ConflictError, RestoreError, VerificationError
 from .._repository.expiry import Expiry
 from .._repository.local.open_data import require_digest
 from .._repository.local.safety import KEPT, REPLACED
@@ -31,6 +32,7 @@ from .model import Phase, Plan, with_options
 from .outcome import check_warnings
 from .plan import Parts, look_at_target, plan_restore
 from .preflight.strays import clear_strays
+from .preflight.sync_always import is_slow_as_v2
 from .resume import notes_on_reopening, recover
 from .retry import Retries
 
@@ -69,6 +71,8 @@ class Run:
                         if predicted := await self._recover():
                             return predicted
                         plan = await self._plan()
+                        if plan.sends and not self._job.check and await is_slow_as_v2(self._js, self._job, plan):
+                            plan = await self._plan_as_v1()
                         await self._predict_expiry(plan)
                         if self._job.check or not plan.changes:
                             return await self._concluded(plan.result)
@@ -124,6 +128,7 @@ class Run:
         config = with_options(like, job.options)
         if wrong_in_config(config) or not job.backup.valid:
             return  # the plan refuses it
+        js.servers.note_replicas(replicas_of(config))
         moves = config.get("placement") and config["placement"] != like.get("placement")
         home = Home() if moves else await find_home(js, config, live, job.backup.manifest)
         self._job, self._js = dataclasses.replace(job, home=home), await js.placed(home.placement(config))
@@ -137,6 +142,15 @@ class Run:
         self._merges = True
         plan, self._merge_plan = await plan_as_merge(self._js, job, live, self._parts.files)
         return plan
+
+    async def _plan_as_v1(self) -> Plan:
+        job = self._job
+        try:
+            self._job = job.rewritten_as("V1")
+            return await self._plan()
+        except RestoreError:  # V1 needs temporary space, and more of a quota
+            self._job = job
+            return await self._plan()
 
     async def _predict_expiry(self, plan: Plan) -> None:
         """Raises CriticalWarningError. A merge that sends its snapshot again keeps its first prediction."""

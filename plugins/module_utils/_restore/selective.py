@@ -63,7 +63,7 @@ def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
         check_storage(config, js)
         return "the backup chain includes incremental backups"
     if options.rewrite_as:
-        return "the unmodified snapshot exceeds the limits"
+        return "the unmodified snapshot exceeds the limits, or is too slow to load"
     if not accepts_v2(js, backup, options):
         if in_memory:
             return ""

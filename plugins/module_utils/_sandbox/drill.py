@@ -25,6 +25,7 @@ from .._nats.errors import NatsError
 from .._nats.model import Json
 from .._nats.options import make_options
 from .._nats.session import Session
+from .._nats.subjects import overlaps
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.reader import BackupReader
 from .._repository.checks.records import DrillRecord, identity
@@ -49,6 +50,8 @@ from .server import LocalServer, Scratch, ServerError
 ACCOUNT = "DRILL"
 # Settings that add or delete messages over time, and settings that need a cluster.
 _LEFT_OUT = ("max_age", "allow_msg_ttl", "subject_delete_marker_ttl", "allow_msg_schedules", "placement")
+# What the private server and the drill publish. A stream with such subjects would capture its own restore.
+_OWN_TRAFFIC, _UNUSED = ("$JS.>", "$SYS.>", "_INBOX.>"), "natsops.drill"
 _PATIENCE = 5.0
 # Seconds for a failing server to write the end of its log.
 _LAST_WORDS = 0.3
@@ -169,6 +172,8 @@ class DrillRun:
     ) -> Drill:
         js, backup = session.js, drill.backup
         config: Json = {key: None for key in _LEFT_OUT if backup.config.get(key) is not None}
+        if any(overlaps(one, own) for one in backup.config.get("subjects") or () for own in _OWN_TRAFFIC):
+            config.update(subjects=[_UNUSED], subject_transform=None, republish=None)
         if not js.line.writes_v2:
             # Older servers cannot restore streams into memory.
             config["storage"] = "file"
@@ -235,7 +240,8 @@ class DrillRun:
     @staticmethod
     async def _accepted(js: t.Any, config: Json, backup: Backup) -> list[str]:
         """Check that the server accepts the settings that the drill left out."""
-        whole = {**config, **{key: backup.config[key] for key in _LEFT_OUT[:-1] if backup.config.get(key) is not None}}
+        keys = (*_LEFT_OUT[:-1], "subjects", "subject_transform", "republish")
+        whole = {**config, **{key: backup.config[key] for key in keys if backup.config.get(key) is not None}}
         if whole == config or config.get("sealed"):
             return []
         try:

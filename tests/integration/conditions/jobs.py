@@ -14,6 +14,7 @@ from __future__ import annotations
 import contextlib
 import re
 import shutil
+import time
 
 from integration.conditions.draws import draw, servers_of
 from integration.conditions.scene import Scene
@@ -27,7 +28,7 @@ CAUSES = {
 }
 #: Backups of each tool while consumers come and go, because only some of them meet one that is closing.
 _REPEATS = 8
-_TIMEOUT = 400
+_TIMEOUT, _CATCH_UP = 400, 20
 
 
 class Jobs:
@@ -57,7 +58,11 @@ class Jobs:
             self.refusals.append(job)
 
     def _differences(self, wanted, names):
-        return "; ".join(oracle.compare(wanted, self.scene.picture(names), limit=3))
+        """A consumer's leader can be a replica that is still catching up, so the differences must last."""
+        deadline = time.monotonic() + _CATCH_UP
+        while (found := oracle.compare(wanted, self.scene.picture(names), limit=3)) and time.monotonic() < deadline:
+            time.sleep(1)
+        return "; ".join(found)
 
     def back_up(self, kind, *stream):
         """`kind`: stream or account. Returns whether we have a backup."""
@@ -90,17 +95,22 @@ class Jobs:
         else:
             self.scene.purge_half()
             options["on_conflict"] = "merge" if operation == "merge" else "replace"
+        if operation == "merge" and self.case.retention == "limits":
+            # The worker has passed the purged messages, and a merge leaves it there.
+            wanted = {"S": {**wanted["S"], "worker": self.scene.picture(names)["S"]["worker"]}}
         if operation == "rollback":
-            wanted = self.scene.picture(names)
+            before = self.scene.picture(names)
             self.scene.disturb()
             done = quotas.run_restore({**self.scene.connection(), **options}, breaks=True)
-            failed = done.get("now") != "old stream put back"
+            # With a server down, a restore repeats the request that the fault hits.
+            wanted = before if done.get("failed") else wanted
+            failed = done.get("failed") and done.get("now") != "old stream put back"
         else:
             done = self._module(f"{kind}_restore", **options)
             failed = done.get("failed")
         if not failed:
             if differences := self._differences(wanted, names):
-                self.findings.append(f"{kind} {operation}: it succeeds, but {differences}. {done.get('warnings')}")
+                self.findings.append(f"{kind} {operation}: it succeeds, but {differences}. {done.get('warning_kinds')}")
             return
         self.scene.delete(names)
         failure = self._cli("backup", "restore", kind, self.folder / f"cli-{kind}")

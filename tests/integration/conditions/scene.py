@@ -96,7 +96,7 @@ class Scene(Endpoint):
         def attempt():
             try:
                 return [work()]
-            except oracle.OracleError as exc:
+            except (oracle.OracleError, AssertionError) as exc:
                 errors.append(exc)
                 return None
 
@@ -139,7 +139,11 @@ class Scene(Endpoint):
                 messages = [oracle.ask(self, f"STREAM.MSG.GET.{name}", {"seq": 1})["message"]]
             else:
                 messages = oracle.dump(self, name)
-            return {"config": {key: config.get(key) for key in keys}, "messages": messages, "worker": self._worker(name)}
+            return {
+                "config": {key: config.get(key) for key in keys},
+                "messages": messages,
+                "worker": self._worker(name),
+            }
 
         there = self.names()
         return {name: self.patiently(lambda name=name: read(name), name) for name in names if name in there}

@@ -9,6 +9,8 @@ Only `ReplacedStream.delete` may delete a user's stream. `tests/unit/test_contra
 
 from __future__ import annotations
 
+import contextlib
+
 from ..._base.changes import tracker
 from ..._base.paths import is_probe
 from ..._base.waiting import Deadline
@@ -87,8 +89,11 @@ async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock
         )
 
 
-async def remove_failed_restore(js: JetStream, name: str, presence: RestoreLock) -> None:
-    """Remove what a failed restore of this run left on the server. Gives up silently if the server does not answer."""
+async def remove_failed_restore(js: JetStream, name: str, presence: RestoreLock, *, unreceived: bool = False) -> None:
+    """Remove what a failed restore of this run left on the server. Gives up silently if the server does not answer.
+
+    `unreceived`: no server has taken the snapshot, so the stream may have no leader that could respond.
+    """
     deadline = Deadline(_CLEAN_UP)
     clean = 0
     while not js.connection.gone and await deadline.pause(0.5 if js.clustered else 0.2):
@@ -96,7 +101,9 @@ async def remove_failed_restore(js: JetStream, name: str, presence: RestoreLock)
             if await presence.others():
                 return
             # Right before the deletion, since an application can create the stream at any moment.
-            found = await js.find_stream(name)
+            found = None
+            with contextlib.suppress(*((RequestTimeoutError,) if unreceived else ())):
+                found = await js.find_stream(name)
             if found is not None and marker_of(found) != presence.marker:
                 return
             if found is not None or js.clustered:

@@ -13,7 +13,7 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.progress import meter
-from ..._base.text import listing
+from ..._base.text import is_or_are, listing
 from ..._base.waiting import retried, until
 from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
@@ -25,7 +25,7 @@ from ..._nats.errors import (
     RequestTimeoutError,
 )
 from ..._nats.model import Json, StreamInfo
-from ..._nats.replicas import SECOND_REQUEST, group_view, why_not_replicated
+from ..._nats.replicas import SECOND_REQUEST, PeerView, group_view, why_not_replicated
 from .stalled import resume_copying
 
 # Seconds to wait for an origin that does not answer. The server goes on trying afterwards.
@@ -82,11 +82,12 @@ async def _whole_and_copying(js: JetStream, infos: t.Sequence[StreamInfo], timeo
     async def resume(info: StreamInfo) -> None:
         async with limit:
             if left := await resume_copying(js, info):
-                warnings[info.name] = [
+                warnings.setdefault(info.name, []).append(
                     Note("origin_unreachable", f"stream {info.name}: {left}", cause="not_resumed", stream=info.name)
-                ]
+                )
 
-    await asyncio.gather(*(resume(info) for info in infos if timeout and info.name not in warnings))
+    late = {name for name, notes in warnings.items() if notes[0].cause != "offline"}
+    await asyncio.gather(*(resume(info) for info in infos if timeout and info.name not in late))
     return warnings
 
 
@@ -166,11 +167,18 @@ class _Replicas(_Wait):
     _what = "the replicas"
 
     def _waits(self, info: StreamInfo) -> bool:
-        return replicas_of(info.config) > 1 and bool(why_not_replicated(info))
+        return replicas_of(info.config) > 1 and bool(why_not_replicated(info, ignored=self._down(info)))
+
+    def _down(self, info: StreamInfo) -> tuple[PeerView, ...]:
+        return group_view(info.cluster).down(self._js.servers.found)
 
     async def run(self) -> dict[str, list[Note]]:
         """Wait; returns warnings by stream."""
-        return {info.name: [self._warning(info)] for info in await self._watch() if self._waits(info)}
+        return {
+            info.name: [self._warning(info) if self._waits(info) else self._offline(info)]
+            for info in await self._watch()
+            if self._waits(info) or self._down(info)
+        }
 
     async def after_restore(self) -> dict[str, list[Note]]:
         """`run`, but not before the leaders know which replicas have no data yet."""
@@ -188,6 +196,17 @@ class _Replicas(_Wait):
             f"{why_not_replicated(info)}. Until they do, a single server failure can lose the stream. Check them with "
             "nats stream info.",
             cause="timeout",
+            stream=info.name,
+        )
+
+    def _offline(self, info: StreamInfo) -> Note:
+        down = [one.name or one.peer for one in self._down(info)]
+        return Note(
+            "replicas_behind",
+            f"stream {info.name} has its {replicas_of(info.config)} replicas, but {listing(down)} "
+            f"{is_or_are(len(down))} offline. An offline replica catches up when its server returns. Until then, another "
+            "server failure can stop the stream. If the server is lost for good, run the node_loss runbook.",
+            cause="offline",
             stream=info.name,
         )
 

@@ -13,7 +13,7 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._nats import known_fields
-from ..._nats.account_limits import Allowance
+from ..._nats.account_limits import Allowance, replicas_of
 from ..._nats.api import JetStream
 from ..._nats.hops import is_far
 from ..._nats.model import Json, StreamInfo
@@ -172,8 +172,12 @@ def check_storage(config: Json, js: JetStream) -> None:
         )
 
 
-async def check_replicas(config: Json, js: JetStream) -> None:
-    """Refuse more replicas than there are servers. Raises RestoreError."""
+async def check_replicas(config: Json, js: JetStream, members: int | None = None) -> None:
+    """Refuse more replicas than there are servers. Raises RestoreError.
+
+    With `members`, the least size that the cluster is known to have, a minority of the replicas may be offline. No
+    response shows an ordinary account the size itself.
+    """
     name, replicas = config["name"], int(config.get("num_replicas") or 1)
     info, options = js.connection.info, js.connection.options
     if not 1 <= replicas <= 5:
@@ -193,12 +197,21 @@ async def check_replicas(config: Json, js: JetStream) -> None:
         return
     # Too few addresses prove nothing: servers behind a load balancer all advertise the same one.
     servers = await fitting({"cluster": info.get("cluster")}, replicas, js)
-    if servers and servers < replicas:
+    if not servers or servers >= replicas:
+        return
+    # Clusters have an odd size, so an even number of servers suggests that one is down.
+    if members is None or servers <= replicas // 2 or replicas > max(members, servers | 1):
         raise RestoreError(
             f"stream {name} cannot have {replicas} replicas: cluster {info.get('cluster')} has only "
-            f"{count(servers, 'responding server')}. Set replicas to at most {servers}, or start more servers.",
+            f"{count(servers, 'responding server')}. Start the missing servers, or set replicas to at most {servers}.",
             error="replicas_unsupported",
         )
+
+
+def known_members(js: JetStream, backup: Backup, streams: t.Iterable[StreamInfo]) -> int:
+    """The most replicas that a stream of this cluster has, or had in the backup."""
+    own = backup.manifest is None or backup.manifest.server.get("cluster") == js.connection.info.get("cluster")
+    return max((replicas_of(backup.config) if own else 1, *(replicas_of(one.config) for one in streams)))
 
 
 async def fitting(placement: Json, replicas: int, js: JetStream) -> int | None:

@@ -27,6 +27,7 @@ from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
 from ..live.delete import delete_probe
+from .checks import check_replicas
 from .consumers import of_clients
 from .relax import Requests, may_create, probe_config, relax_after, trial_name
 
@@ -112,6 +113,8 @@ async def try_with_probe(
     except ApiError as exc:
         if lacks_space(exc) and wanted <= held:
             return  # there is space only after the old stream is deleted
+        if exc.err_code == NO_PEERS and not lacks_space(exc):
+            await check_replicas(config, js)
         raise RestoreError(
             f"Cannot replace stream {config['name']}: the server rejects the new configuration ({exc.description}). "
             "The stream is unchanged. Change replicas, placement, storage or config.",

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Splits the S2 blocks that hold the consumers of a V2 snapshot, while it is read.
+"""Splits the S2 blocks of a V2 snapshot, while it is read.
 
-A server creates all consumers of a block before it takes the next chunk, and aborts the restore if that takes 5 s. One
-block can hold thousands of consumers, so small chunks alone do not help.
+A server stores all entries of a block before it takes the next chunk, and aborts the restore if that takes 5 s. One
+block can hold thousands of consumers, or of messages that the server syncs one by one, so small chunks do not help.
 """
 
 from __future__ import annotations
@@ -19,9 +19,12 @@ Read = t.Callable[[int], bytes]
 _READ = 1 << 20
 
 
-def with_small_blocks(read: Read, block_size: int) -> Read:
-    """Wrap the `read` function of a snapshot. The result also raises FormatError."""
-    blocks, buffer = _blocks(read, block_size), bytearray()
+def with_small_blocks(read: Read, block_size: int, *, messages: bool = False) -> Read:
+    """Wrap the `read` function of a snapshot. The result also raises FormatError.
+
+    Without `messages`, only the blocks with consumers are decoded and split.
+    """
+    blocks, buffer = _blocks(read, block_size, messages), bytearray()
 
     def read_blocks(size: int) -> bytes:
         while len(buffer) < size and (block := next(blocks, None)) is not None:
@@ -33,7 +36,7 @@ def with_small_blocks(read: Read, block_size: int) -> Read:
     return read_blocks
 
 
-def _blocks(read: Read, block_size: int) -> t.Iterator[bytes]:
+def _blocks(read: Read, block_size: int, messages: bool) -> t.Iterator[bytes]:
     frames, entries, in_messages = FrameParser(), EntryParser(headers=False, payloads=False), False
     yield S2_IDENTIFIER
     while data := read(_READ):
@@ -42,6 +45,6 @@ def _blocks(read: Read, block_size: int) -> t.Iterator[bytes]:
                 yield b"".join(frame.whole)
             else:
                 content = decode_frame(frame)
-                in_messages = any(entry.sequence for entry in entries.feed(content))
+                in_messages = not messages and any(entry.sequence for entry in entries.feed(content))
                 yield b"".join(stored_frames(content, block_size))
     frames.finish()
