@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from servers import oracle
 from servers.server import Endpoint
@@ -22,18 +22,23 @@ def event(rng: random.Random) -> bytes:
     )
 
 
-def publish(endpoint: Endpoint, subjects: Iterable[str]) -> None:
-    """Store an event on each subject. All must belong to one stream."""
+def reading(rng: random.Random) -> bytes:
+    """A sensor's value. One S2 block holds 40,000 of them."""
+    return b"%d" % rng.getrandbits(10)
+
+
+def publish(endpoint: Endpoint, subjects: Iterable[str], payload: Callable[[random.Random], bytes] = event) -> None:
+    """Store a payload on each subject. All must belong to one stream."""
 
     async def send() -> None:
         client, rng, last = await oracle.connect(endpoint), random.Random(1), ""
         for number, subject in enumerate(subjects):
             if number % _BATCH == 1:
-                await oracle.store(client, last, event(rng))
+                await oracle.store(client, last, payload(rng))
             elif last:
-                await client.publish(last, event(rng))
+                await client.publish(last, payload(rng))
             last = subject
-        await oracle.store(client, last, event(rng))
+        await oracle.store(client, last, payload(rng))
         await client.close()
 
     oracle.run(send())

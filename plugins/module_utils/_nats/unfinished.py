@@ -24,6 +24,8 @@ HELD_SOURCES = Fence("natsops.held_sources", HOLD.prefix)
 REPLACING = Fence("natsops.replacing", HOLD.prefix)
 #: Beside that fence: the name of the backup set that is being merged, and since when.
 MERGING_SET = "natsops.merging_set"
+#: In the copy of a store that is being salvaged: keeps the private server's own messages out of a stream.
+SALVAGING = Fence("natsops.salvaging", HOLD.prefix)
 #: Metadata of a reservation: the name of the stream that it is for.
 RESERVED = "natsops.reserved"
 #: While an evacuation adds a replica: the number that the stream or consumer had before.
@@ -76,6 +78,8 @@ def application_config(config: Json) -> Json:
     if not isinstance(config.get("metadata"), dict):
         return config
     # In the reverse of the order in which they can pile up.
+    if isinstance(subjects := SALVAGING.note(config), list):
+        config = SALVAGING.lift(config, subjects=subjects)
     config = unfenced(config)
     if isinstance(subjects := HOLD.note(config), list):
         config = without_hold(config, subjects)

@@ -31,8 +31,8 @@ from .preflight.sizing import resized
 
 # Attempts after lost connections, against others who change the stream, and at one transfer.
 _CONNECTIONS, _RACES, _SENDS = 3, 4, 4
-# Attempts while a server is down. A cluster draws the receiver of a restore from all replicas that it has not yet marked
-# offline, which takes it minutes after a crash.
+# Attempts while a server is down. A cluster draws the receiver of a restore from all replicas that it has not yet
+# marked offline, which takes it minutes after a crash.
 _DRAWS = 10
 # Seconds to go on against an application that creates the stream again whenever this run has deleted it.
 _INSIST = 30.0

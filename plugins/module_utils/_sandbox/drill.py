@@ -25,7 +25,6 @@ from .._nats.errors import NatsError
 from .._nats.model import Json
 from .._nats.options import make_options
 from .._nats.session import Session
-from .._nats.subjects import overlaps
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.reader import BackupReader
 from .._repository.checks.records import DrillRecord, identity
@@ -45,13 +44,11 @@ from .._restore.verify.missing import compare_messages, with_deleted
 from .._snapshot.errors import FormatError
 from .compare import NAMED, Reading, consumer_differences, doubts, read_and_compare
 from .readback import Readback, Wire
-from .server import LocalServer, Scratch, ServerError
+from .server import LocalServer, Scratch, ServerError, captures_own_traffic
 
 ACCOUNT = "DRILL"
 # Settings that add or delete messages over time, and settings that need a cluster.
 _LEFT_OUT = ("max_age", "allow_msg_ttl", "subject_delete_marker_ttl", "allow_msg_schedules", "placement")
-# What the private server and the drill publish. A stream with such subjects would capture its own restore.
-_OWN_TRAFFIC, _UNUSED = ("$JS.>", "$SYS.>", "_INBOX.>"), "natsops.drill"
 _PATIENCE = 5.0
 # Seconds for a failing server to write the end of its log.
 _LAST_WORDS = 0.3
@@ -172,8 +169,8 @@ class DrillRun:
     ) -> Drill:
         js, backup = session.js, drill.backup
         config: Json = {key: None for key in _LEFT_OUT if backup.config.get(key) is not None}
-        if any(overlaps(one, own) for one in backup.config.get("subjects") or () for own in _OWN_TRAFFIC):
-            config.update(subjects=[_UNUSED], subject_transform=None, republish=None)
+        if captures_own_traffic(backup.config):
+            config.update(subjects=["natsops.drill"], subject_transform=None, republish=None)
         if not js.line.writes_v2:
             # Older servers cannot restore streams into memory.
             config["storage"] = "file"

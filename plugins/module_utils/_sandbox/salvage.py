@@ -24,9 +24,12 @@ from .._base.paths import account_directory_name
 from .._base.progress import meter
 from .._base.text import size
 from .._base.threads import in_thread
+from .._nats.account_limits import replicas_of
+from .._nats.model import Json
 from .._nats.options import make_options
 from .._nats.release_lines import ServerText
 from .._nats.session import Session
+from .._nats.unfinished import SALVAGING
 from .._repository.errors import BackupError, PathError
 from .._repository.local.directory import Staging, os_errors
 from .._repository.local.sets import LATEST
@@ -35,7 +38,7 @@ from .._repository.repository import Repository
 from .._repository.results import StreamResult, failed
 from .._repository.selection import selected
 from .._snapshot.v1.encode import meta_members
-from .server import LocalServer, Scratch
+from .server import LocalServer, Scratch, captures_own_traffic
 
 # Settings that delete messages out of order.
 _DELETING = (
@@ -207,9 +210,9 @@ def _copy(root: str, copy: str, streams: t.Sequence[Stored], stop: t.Callable[[]
             raise BackupError("Interrupted while copying the store directory.", error="interrupted")
         with meter.waiting(f"Copying {one.stream} ({size(one.size)}) from the store directory"):
             copy_tree(os.path.join(root, one.path), os.path.join(copy, one.path))
-            if not one.alone:
-                with contextlib.suppress(ValueError):  # The private server does not load it, and says why.
-                    with_one_replica(os.path.join(copy, one.path), one.stream, one.consumers)
+            # The private server decrypts such a configuration, or says why it does not load the stream.
+            with contextlib.suppress(ValueError, TypeError, FileNotFoundError):
+                prepare_copy(os.path.join(copy, one.path), one.stream, one.consumers)
 
 
 def _server(store: str, account: str, options: SalvageOptions) -> LocalServer:
@@ -415,23 +418,31 @@ def _copy_configurations(root: str, copy: str, streams: t.Sequence[Stored]) -> N
 
 
 # ------------------------------------------------------------
-# Change the copy of a replicated stream, so that a single server loads it.
+# Change the copy of a stream, so that a single server loads it and adds no message.
 
 
-def with_one_replica(path: str, stream: str, consumers: t.Iterable[str]) -> None:
-    """Set the replicas of a stream to 1, with new checksums. `path`: of the copied stream.
+def prepare_copy(path: str, stream: str, consumers: t.Iterable[str]) -> None:
+    """Set the replicas of a stream to 1, and fence it if it would capture advisories. `path`: of the copied stream.
 
-    Its replicated consumers get as many as the stream has, so also after a restore with more.
+    Its replicated consumers get as many replicas as the stream has, so also after a restore with more.
 
     Raises OSError, and ValueError if a configuration cannot be read.
     """
-    _change(path, stream, 1)
-    for name in consumers:
-        _change(os.path.join(path, "obs", name), f"{stream}/{name}", 0)
+    config = _configuration(path)
+    replicated = replicas_of(config) > 1
+    if replicated or captures_own_traffic(config):
+        fenced = SALVAGING.close(config) if captures_own_traffic(config) else config
+        _configure(path, stream, {**fenced, "num_replicas": 1})
+    for name in consumers if replicated else ():
+        directory = os.path.join(path, "obs", name)
+        if replicas_of(config := _configuration(directory)) > 1:
+            _configure(directory, f"{stream}/{name}", {**config, "num_replicas": 0})
 
 
-def _change(path: str, key: str, replicas: int) -> None:
-    config: t.Any = json.loads(read_bytes(os.path.join(path, "meta.inf"), STORE_FILE))
-    if int(config.get("num_replicas") or 0) > 1:
-        for name, content in meta_members("", key, {**config, "num_replicas": replicas}):
-            replace_file(os.path.join(path, name), content)
+def _configuration(path: str) -> Json:
+    return dict(json.loads(read_bytes(os.path.join(path, _META), STORE_FILE)))
+
+
+def _configure(path: str, key: str, config: Json) -> None:
+    for name, content in meta_members("", key, config):
+        replace_file(os.path.join(path, name), content)

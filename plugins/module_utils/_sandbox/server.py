@@ -38,6 +38,8 @@ from .._base.files import (
 )
 from .._base.lookup import exists
 from .._base.waiting import until
+from .._nats.model import Json
+from .._nats.subjects import overlaps
 
 GLOBAL_ACCOUNT = "$G"
 SYSTEM_ACCOUNT = "NATSOPS_SYSTEM"
@@ -48,6 +50,7 @@ _LAST_LINES = 8
 _VERSION_TIMEOUT = 20.0
 _END_OF_LOG = 256 * 1024
 _PR_SET_PDEATHSIG = 1
+_OWN_TRAFFIC = ("$JS.>", "$SYS.>", "_INBOX.>")
 # Loaded here: between fork and exec of a process with threads nothing may be imported.
 _prctl: t.Callable[..., int] | None
 # Reads until the writing end closes, which the system does when this process is gone.
@@ -449,3 +452,8 @@ class ServerError(Exception):
         self.message = message
         if error is not None:
             self.error = error
+
+
+def captures_own_traffic(config: Json) -> bool:
+    """Whether a stream would store what a private server and its client publish, such as advisories."""
+    return any(overlaps(one, own) for one in config.get("subjects") or () for own in _OWN_TRAFFIC)

@@ -66,8 +66,8 @@ class Case:
     retention: str = "limits"
     storage: str = "file"
     compression: str = "none"
-    #: 20,000 small messages instead of 200 large ones.
-    small: bool = False
+    #: 200 "blobs" of 4 kB, 20,000 JSON "events", or 100,000 "readings" of a few bytes.
+    messages: str = "blobs"
     #: Another stream sources from it.
     sourced: bool = False
     #: How the stream restore finds S: deleted ("create"), or partly purged. "rollback" is a replacement that fails.
@@ -108,7 +108,7 @@ def draw(seed, *, clustered=False, versions=VERSIONS):
         retention=retention,
         storage="memory" if memory else "file",
         compression=chance.choice(("none", "none", "s2")) if not memory else "none",
-        small=chance.random() < 0.35,
+        messages=chance.choice(("blobs", "blobs", "events", "readings" if retention == "limits" else "blobs")),
         sourced=retention == "limits" and chance.random() < 0.4,
         operation=chance.choice(("create", "create", "replace", "merge", "rollback")),
     )

@@ -15,6 +15,7 @@ import contextlib
 import re
 import shutil
 import time
+import types
 
 from integration.conditions.draws import draw, servers_of
 from integration.conditions.scene import Scene
@@ -131,10 +132,11 @@ class Jobs:
             self._judge("drill", done["msg"], "".join(one.stderr for one in restores if one.returncode))
 
     def remove_peer(self):
-        """Remove a dead server. Any loss that the CLI causes justifies a refusal."""
+        """Remove a dead server. A refusal is right if no other server has what it names as lost."""
         scene = self.scene
         names = scene.names()
         before = scene.picture(names)
+        items = _items(scene.endpoint)
         victim = scene.victim = scene.victim or scene.nodes[-1]
         victim.kill()
         accounts = [{"name": name.upper(), **scene.setup.module_options(name)} for name in ("app", "other")]
@@ -145,14 +147,27 @@ class Jobs:
                 self.findings.append(f"peer removal: it succeeds, but {differences}")
             return
         scene.endpoint.wait_meta_leader()
-        arguments = ("server", "cluster", "peer-remove", "--force", victim.name)
-        removal = self.cli.run(scene, *arguments, user="sys", check=False)
-        live = [node.streams() for node in scene.endpoint.running]
-        lost = [name for name in names if not any(one.get(name, {}).get("state", {}).get("last_seq") for one in live)]
-        if not removal.returncode and any(f"APP > {name}" in done["msg"] for name in lost):
+        lost = items - _items(scene.endpoint)
+        if done.get("lost") and {one["name"] for one in done["lost"]} <= lost:
             self.refusals.append("peer removal")
         else:
-            self._judge("peer removal", done["msg"], removal.stderr if removal.returncode else "")
+            self._judge("peer removal", done["msg"], self._cli_removal(victim.name))
+
+    def _cli_removal(self, name):
+        # Before 2.15, the system account has no API of a domain.
+        login = [one for one in self.scene.cli_arguments("sys") if not one.startswith("--js-domain")]
+        endpoint = types.SimpleNamespace(cli_arguments=lambda _user: login)
+        done = self.cli.run(endpoint, "server", "cluster", "peer-remove", "--force", name, check=False)
+        return done.stderr if done.returncode else ""
+
+
+def _items(cluster):
+    """The streams and consumers of which a running server has a replica."""
+    streams = [stream for node in cluster.running for stream in node.streams().values()]
+    consumers = (
+        f"APP > {one['name']} > {each['name']}" for one in streams for each in one.get("consumer_detail") or ()
+    )
+    return {*(f"APP > {one['name']}" for one in streams), *consumers}
 
 
 def play(case, folder):

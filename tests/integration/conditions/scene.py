@@ -42,11 +42,12 @@ class Scene(Endpoint):
         worker = {"durable_name": "worker", "ack_policy": "explicit"}
         worker |= {"filter_subject": "S.*"} if case.retention == "workqueue" else {}
         oracle.ask(self, "CONSUMER.DURABLE.CREATE.S.worker", {"stream_name": "S", "config": worker})
-        if case.small:
-            for _batch in range(20):
-                bulk.publish(self, (f"S.{number % 5}" for number in range(1000)))
-        else:
+        if case.messages == "blobs":
             store(self, "S", 200 * (MESSAGE + 40), "S")
+        else:
+            batches, payload = (20, bulk.event) if case.messages == "events" else (100, bulk.reading)
+            for _batch in range(batches):
+                bulk.publish(self, (f"S.{number % 5}" for number in range(1000)), payload)
         self._create("KV_B", subjects=["$KV.B.>"], max_msgs_per_subject=2, allow_direct=True, discard="new")
         bulk.publish(self, (f"$KV.B.{number % 20}" for number in range(60)))
         if case.sourced:
@@ -55,6 +56,11 @@ class Scene(Endpoint):
             self._create(ADVISORIES, subjects=["$JS.EVENT.ADVISORY.>"])
         if case.clustered:
             self.endpoint.settle()
+        # Another account takes what `max_ha_assets` leaves.
+        for number in range(dict(case.settings).get("jetstream.limits.max_ha_assets", 0)):
+            config = {"name": f"N{number}", "num_replicas": 3}
+            if "error" in oracle.request(self, f"STREAM.CREATE.N{number}", config, "other"):
+                break
 
     def _create(self, name, **config):
         oracle.ask(self, f"STREAM.CREATE.{name}", {"name": name, "num_replicas": self.case.replicas, **config})

@@ -204,8 +204,8 @@ class _Replicas(_Wait):
         return Note(
             "replicas_behind",
             f"stream {info.name} has its {replicas_of(info.config)} replicas, but {listing(down)} "
-            f"{is_or_are(len(down))} offline. An offline replica catches up when its server returns. Until then, another "
-            "server failure can stop the stream. If the server is lost for good, run the node_loss runbook.",
+            f"{is_or_are(len(down))} offline. An offline replica catches up when its server returns. Until then, "
+            "another server failure can stop the stream. If the server is lost for good, run the node_loss runbook.",
             cause="offline",
             stream=info.name,
         )

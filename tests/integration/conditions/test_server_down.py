@@ -1,0 +1,101 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Restores into a cluster of three with one server down keep their three replicas."""
+
+from __future__ import annotations
+
+import pytest
+
+from chaos.driver import drive
+from integration import rounds
+from servers import oracle
+
+pytestmark = pytest.mark.timeout(600)
+JOBS = [str(number).encode() for number in range(20)]
+
+
+def backed_up(cluster, path, names=("S",), **config):
+    for name in names:
+        rounds.create_stream(cluster, name, num_replicas=3, **config)
+        rounds.create_consumers(cluster, name, ["worker"])
+        rounds.publish(cluster, f"{name}.a", *JOBS)
+    cluster.settle()
+    rounds.backup_account(cluster, path)
+    return {name: oracle.fetch(cluster, name) for name in names}
+
+
+def follower(cluster):
+    return next(node for node in reversed(cluster.nodes) if node is not cluster.wait_meta_leader())
+
+
+@pytest.mark.min_server("2.12")
+@pytest.mark.parametrize(
+    ("on_conflict", "retention"), [("fail", "interest"), ("replace", "workqueue"), ("merge", "limits")]
+)
+def test_the_offline_replica_catches_up(make_cluster, tmp_path, on_conflict, retention):
+    cluster = make_cluster()
+    saved = backed_up(cluster, tmp_path / "APP", retention=retention)["S"]
+    if on_conflict == "fail":
+        rounds.delete(cluster, ["S"])
+    else:
+        rounds.ask(cluster, "STREAM.PURGE.S", {"keep": 5})
+    down = follower(cluster)
+    down.stop()
+    options = {"on_conflict": on_conflict, "safety_path": str(tmp_path / "safety"), "settle_timeout": 3600}
+    assert rounds.restore_stream(cluster, tmp_path / "APP" / "S", check=True, **options)["changed"]
+    result = rounds.restore_stream(cluster, tmp_path / "APP" / "S", **options)
+    (warning,) = rounds.warned(result, "replicas_behind", cause="offline")
+    assert down.name in warning
+    assert oracle.stream_info(cluster, "S")["config"]["num_replicas"] == 3
+    assert oracle.fetch(cluster, "S") == saved
+    down.start()
+    cluster.settle("S")
+    assert [node.streams()["S"]["state"]["messages"] for node in cluster.nodes] == [len(JOBS)] * 3
+    assert len(rounds.take(cluster, "S", "worker", len(JOBS))) == len(JOBS)
+
+
+@pytest.mark.lines
+def test_a_crashed_server_that_the_cluster_still_chooses(make_cluster, tmp_path):
+    """It is drawn for one restore in three, so for one of these in 96 % of the runs."""
+    cluster, names = make_cluster(), [f"S{number}" for number in range(8)]
+    saved = backed_up(cluster, tmp_path / "APP", names)
+    rounds.delete_all(cluster)
+    follower(cluster).kill()
+    result = rounds.restore_account(cluster, tmp_path / "APP", process_timeout=500)
+    assert len(rounds.warned(result, "replicas_behind", cause="offline")) == len(names)
+    assert {name: oracle.fetch(cluster, name) for name in names} == saved
+    assert {oracle.stream_info(cluster, name)["config"]["num_replicas"] for name in names} == {3}
+
+
+def test_a_server_that_places_no_replica_on_an_offline_peer(make_cluster, tmp_path):
+    cluster = make_cluster(version="2.11.17")
+    backed_up(cluster, tmp_path / "APP", ["S", "GONE"])
+    rounds.publish(cluster, "S.a", b"later")
+    rounds.delete(cluster, ["GONE"])
+    before = oracle.fetch(cluster, "S")
+    follower(cluster).stop()
+    for name in ("S", "GONE"):
+        result = rounds.restore_stream(cluster, tmp_path / "APP" / name, on_conflict="replace", ok=False)
+        assert (result["error"], result["changed"]) == ("replicas_unsupported", False)
+        assert "2 responding servers" in result["msg"]
+    assert (oracle.stream_names(cluster), oracle.fetch(cluster, "S")) == (["S"], before)
+
+
+def test_a_server_that_stops_after_the_old_stream_is_deleted(make_cluster, tmp_path):
+    cluster = make_cluster(version="2.11.17")
+    saved = backed_up(cluster, tmp_path / "APP")["S"]
+    rounds.publish(cluster, "S.a", b"later")
+    down = follower(cluster)
+    servers = [node.url for node in cluster.nodes if node is not down]
+
+    def stop(point, _running):
+        if point.name == "restore.execute.announce:STREAM.RESTORE#1":
+            down.stop()
+        return ""
+
+    options = {"servers": servers, "path": str(tmp_path / "APP" / "S"), "safety_path": str(tmp_path / "safety")}
+    result = drive("stream_restore", {**cluster.connection(), **options, "on_conflict": "replace"}, stop)
+    assert not result.get("failed"), result["msg"]
+    assert [(one["field"], one["backup"], one["stream"]) for one in result["relaxed"]] == [("num_replicas", 3, 1)]
+    assert oracle.fetch(cluster, "S") == saved

@@ -1,0 +1,33 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Servers with `sync_interval: always` sync each message of a V2 snapshot."""
+
+from __future__ import annotations
+
+import pytest
+
+from integration import rounds
+from servers import bulk, oracle
+from servers.config import User
+
+ALWAYS = {"jetstream": {"sync_interval": "always"}}
+MESSAGES = 100_000
+pytestmark = pytest.mark.min_server("2.15")
+
+
+@pytest.mark.parametrize(
+    ("user", "storage"), [("app", "file"), ("app", "memory"), pytest.param("unprobed", "file", marks=pytest.mark.slow)]
+)
+def test_small_messages_are_restored(make_server, tmp_path, user, storage):
+    source = make_server()
+    rounds.create_stream(source, "S", storage=storage)
+    rounds.create_consumers(source, "S", ["worker"])
+    bulk.publish(source, ["S.a"] * MESSAGES, bulk.reading)
+    rounds.take(source, "S", "worker", 10)
+    rounds.backup_stream(source, tmp_path / "S", "S")
+    # Without the probe stream, the run learns of the setting only when the server aborts the transfer.
+    unprobed = User("unprobed", permissions={"publish": {"deny": ["$JS.API.STREAM.CREATE.*"]}})
+    target = make_server(extra=ALWAYS, users=(unprobed,))
+    rounds.restore_stream(target, tmp_path / "S", as_user=user)
+    assert rounds.differences(oracle.picture(source), oracle.picture(target)) == []

@@ -1,0 +1,100 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Streams whose consumers come and go during a backup, and streams that capture the server's advisories."""
+
+from __future__ import annotations
+
+import pytest
+
+from chaos.driver import drive
+from integration import rounds
+from servers import oracle
+from servers.ansible import run_module
+from servers.config import ENCRYPTION_KEY
+
+
+def back_up_while(cluster, path, change):
+    """`change` runs right before the first snapshot request, when the consumers are already listed."""
+    done = []
+
+    def at(point, _running):
+        if point.name.endswith("STREAM.SNAPSHOT#1") and point.kind == "request":
+            done.append(change())
+        return ""
+
+    result = drive("stream_backup", {**cluster.connection(), "stream": "Q", "path": str(path)}, at)
+    assert done
+    assert not result.get("failed"), result["msg"]
+    return result
+
+
+def test_a_queue_that_gets_a_consumer_and_refuses_another(make_cluster, tmp_path):
+    """The name of the refused one fails each snapshot with consumers, as that of one which is being deleted does."""
+    cluster = make_cluster(version="2.15.4")
+    rounds.create_stream(cluster, "Q", retention="workqueue", num_replicas=3)
+    rounds.publish(cluster, "Q.a", b"1", b"2")
+
+    def change():
+        rounds.create_consumers(cluster, "Q", ["late"])
+        config = {"durable_name": "refused", "ack_policy": "explicit"}
+        assert "error" in oracle.request(cluster, "CONSUMER.CREATE.Q.refused", {"stream_name": "Q", "config": config})
+
+    back_up_while(cluster, tmp_path / "Q", change)
+    rounds.delete_all(cluster)
+    rounds.restore_stream(cluster, tmp_path / "Q", settle_timeout=0.1)
+    assert list(oracle.consumers(cluster, "Q")) == ["late"]
+    assert [sequence for sequence, _count in rounds.take(cluster, "Q", "late", 2)] == [1, 2]
+
+
+def test_a_new_consumer_that_the_snapshot_omits_keeps_its_messages(make_server, tmp_path):
+    server = make_server(version="2.14.11")
+    rounds.create_stream(server, "Q", retention="interest")
+
+    def change():
+        rounds.create_consumers(server, "Q", ["late"], mem_storage=True)
+        rounds.publish(server, "Q.a", b"1", b"2")
+
+    back_up_while(server, tmp_path / "Q", change)
+    assert rounds.info(tmp_path / "Q")["valid"]
+    rounds.delete_all(server)
+    rounds.restore_stream(server, tmp_path / "Q")
+    assert [sequence for sequence, _count in rounds.take(server, "Q", "late", 2)] == [1, 2]
+
+
+def capturing(server, subject):
+    """A stream that is full of advisories, so that each new one displaces an old one."""
+    rounds.create_stream(server, "EVENTS", subjects=[subject], max_msgs=20, no_ack=True)
+    rounds.create_streams(server, [f"S{number}" for number in range(15)])
+
+
+@pytest.mark.lines
+@pytest.mark.parametrize("subject", ["$JS.EVENT.ADVISORY.>", "$JS.EVENT.>"])
+def test_a_drill_does_not_capture_its_own_advisories(make_server, tmp_path, subject):
+    server = make_server()
+    capturing(server, subject)
+    rounds.backup_stream(server, tmp_path / "EVENTS", "EVENTS")
+    options = {"path": str(tmp_path / "EVENTS"), "server_binary": str(server.program)}
+    result = run_module("jetstream_backup_drill", options)
+    assert result["passed"], result["msg"]
+
+
+ENCRYPTED = pytest.mark.xfail(
+    strict=True, reason="the encrypted configuration cannot be fenced before the server starts"
+)
+
+
+@pytest.mark.parametrize("encryption", [None, pytest.param("aes", marks=ENCRYPTED)])
+def test_a_salvage_does_not_capture_its_own_advisories(make_server, tmp_path, encryption):
+    server = make_server(encryption=encryption)
+    capturing(server, "$JS.EVENT.ADVISORY.>")
+    rounds.wait_for(lambda: server.streams()["EVENTS"]["state"]["last_seq"] >= 32, 10, "the advisories")
+    state = server.streams()["EVENTS"]["state"]
+    server.stop()
+    options = {"store_dir": str(server.store), "path": str(tmp_path), "server_binary": str(server.program)}
+    options |= {"encryption_key": ENCRYPTION_KEY, "cipher": encryption} if encryption else {}
+    result = run_module("jetstream_salvage", {**options, "streams": ["EVENTS"]})
+    assert not result.get("failed"), result["msg"]
+    saved = rounds.manifest(tmp_path / "APP" / "EVENTS")
+    assert (saved["config"]["subjects"], result.get("warnings")) == (["$JS.EVENT.ADVISORY.>"], None)
+    assert (saved["state"]["first_seq"], saved["state"]["last_seq"]) == (state["first_seq"], state["last_seq"])
