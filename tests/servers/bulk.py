@@ -23,7 +23,7 @@ def event(rng: random.Random) -> bytes:
 
 
 def reading(rng: random.Random) -> bytes:
-    """A sensor's value. One S2 block holds 40,000 of them."""
+    """A sensor's value. One S2 block holds 50,000 of them."""
     return b"%d" % rng.getrandbits(10)
 
 

@@ -17,7 +17,8 @@ from .._base.notes import Critical, Note
 from .._base.text import count, duration, is_or_are
 from .._base.times import MAX_SKEW, SECOND
 from .._nats.api import JetStream
-from .._nats.errors import CONSUMER_NOT_FOUND, ApiError, ConnectionLostError, NatsError, RequestTimeoutError
+from .._nats.errors import ConnectionLostError, NatsError
+from .._nats.listing import is_only_a_name
 from .._nats.metadata import MARKER, has_note
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo, is_queue
 from .._nats.release_lines import Line
@@ -127,20 +128,22 @@ async def present_consumers(js: JetStream, stream: str, earlier: Iterable[Consum
     `missing` names the new ones that do not respond.
     """
     listing, known = await js.consumers(stream), {one.name: one for one in earlier}
-    found, silent = list(listing.items), []
-    for name in (*listing.missing, *listing.offline):
-        # A listing also misses a consumer that is just being created or deleted, and one that the stream has refused.
-        try:
-            found.append(known.get(name) or await js.consumer_info(stream, name))
-        except (ApiError, RequestTimeoutError) as exc:
-            silent += [] if exc.err_code == CONSUMER_NOT_FOUND else [name]
+    silent = _unanswered(listing) - known.keys()
+    if silent:
+        # A listing also misses a consumer that is just being created or deleted.
+        listing = await js.consumers(stream)
+        silent = {name for name in silent & _unanswered(listing) if not await is_only_a_name(js, stream, name)}
     start = {"consumer_seq": 0, "stream_seq": 0}
-    consumers = tuple(
+    answered = (
         known.get(one.name)
         or dataclasses.replace(one, delivered=start, ack_floor=start, num_ack_pending=0, num_redelivered=0)
-        for one in found
+        for one in listing.items
     )
-    return Listing(consumers, tuple(silent))
+    return Listing((*answered, *(known[name] for name in sorted(_unanswered(listing) & known.keys()))), tuple(silent))
+
+
+def _unanswered(listing: Listing[ConsumerInfo]) -> set[str]:
+    return {*listing.missing, *listing.offline}
 
 
 def server_of(js: JetStream, source: Source) -> Json:

@@ -10,7 +10,7 @@ import asyncio
 import typing as t
 
 from .api import JetStream
-from .errors import CONSUMER_NOT_FOUND, ApiError, or_none
+from .errors import CONSUMER_NOT_FOUND, ApiError, PermissionDeniedError, RequestTimeoutError, or_none
 from .leafnodes import LONGEST_SUBJECT
 from .model import ConsumerInfo, Json, Listing, StreamInfo
 
@@ -45,6 +45,8 @@ async def is_only_a_name(js: JetStream, stream: str, consumer: str) -> bool:
         await js.consumer_info(stream, consumer)
     except ApiError as exc:
         return exc.err_code == CONSUMER_NOT_FOUND
+    except (PermissionDeniedError, RequestTimeoutError):
+        pass  # then it may exist
     return False
 
 

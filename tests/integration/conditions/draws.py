@@ -66,7 +66,7 @@ class Case:
     retention: str = "limits"
     storage: str = "file"
     compression: str = "none"
-    #: 200 "blobs" of 4 kB, 20,000 JSON "events", or 100,000 "readings" of a few bytes.
+    #: 200 "blobs" of 4 kB, 20,000 JSON "events", or 170,000 "readings" of a few bytes.
     messages: str = "blobs"
     #: Another stream sources from it.
     sourced: bool = False

@@ -25,7 +25,7 @@ from servers.ansible import run_module
 
 #: What the CLI prints for a cause, and what our error must have then.
 CAUSES = {
-    r"no suitable peers": r"no suitable peers|offline|max_ha_assets",
+    r"no suitable peers for placement, peer offline": r"only 2 responding servers",
 }
 #: Backups of each tool while consumers come and go, because only some of them meet one that is closing.
 _REPEATS = 8
@@ -79,12 +79,12 @@ class Jobs:
             else:
                 shutil.rmtree(path, ignore_errors=True)
                 (self.folder / "new").rename(path)
-        # The CLI gets as many attempts as we had.
-        for _repeat in range(repeats):
-            shutil.rmtree(theirs, ignore_errors=True)
-            if not (failure := self._cli("backup", kind, *stream, theirs, *([] if stream else ["--force"]))):
-                break
         if errors:
+            # The CLI gets as many attempts as we had.
+            for _repeat in range(repeats):
+                shutil.rmtree(theirs, ignore_errors=True)
+                if not (failure := self._cli("backup", kind, *stream, theirs, *([] if stream else ["--force"]))):
+                    break
             self._judge(f"{kind} backup", f"{len(errors)} of {repeats}: {errors[0]}", failure)
         return path.exists()
 
@@ -114,7 +114,7 @@ class Jobs:
                 self.findings.append(f"{kind} {operation}: it succeeds, but {differences}. {done.get('warning_kinds')}")
             return
         self.scene.delete(names)
-        failure = self._cli("backup", "restore", kind, self.folder / f"cli-{kind}")
+        failure = self._cli("backup", "restore", kind, self.folder / kind)
         saved = {name: self.saved[name] for name in names}
         self._judge(f"{kind} {operation}", done["msg"], failure or self._differences(saved, names))
 

@@ -45,7 +45,7 @@ class Scene(Endpoint):
         if case.messages == "blobs":
             store(self, "S", 200 * (MESSAGE + 40), "S")
         else:
-            batches, payload = (20, bulk.event) if case.messages == "events" else (100, bulk.reading)
+            batches, payload = (20, bulk.event) if case.messages == "events" else (170, bulk.reading)
             for _batch in range(batches):
                 bulk.publish(self, (f"S.{number % 5}" for number in range(1000)), payload)
         self._create("KV_B", subjects=["$KV.B.>"], max_msgs_per_subject=2, allow_direct=True, discard="new")

@@ -12,7 +12,8 @@ from servers import bulk, oracle
 from servers.config import User
 
 ALWAYS = {"jetstream": {"sync_interval": "always"}}
-MESSAGES = 100_000
+#: Four S2 blocks, each of which takes over 5 s even on a disk that syncs in 0.1 ms.
+MESSAGES = 170_000
 pytestmark = pytest.mark.min_server("2.15")
 
 

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import functools
 import hashlib
@@ -17,7 +16,6 @@ from ..._base.text import count
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
 from ..._nats.api import JetStream
-from ..._nats.errors import RequestTimeoutError
 from ..._nats.listing import is_only_a_name
 from ..._nats.metadata import last_merge, merged_at, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue, removes_messages
@@ -295,12 +293,8 @@ async def _all_consumers(js: JetStream, info: StreamInfo) -> tuple[ConsumerInfo,
     if not info.state.consumer_count:
         return ()
     listing = await wait_for_consumers(js, info.name, (), _PATIENCE)
-    silent = []
-    for name in sorted({*listing.missing, *listing.offline}):
-        with contextlib.suppress(RequestTimeoutError):
-            if await is_only_a_name(js, info.name, name):
-                continue
-        silent.append(name)
+    unanswered = sorted({*listing.missing, *listing.offline})
+    silent = [name for name in unanswered if not await is_only_a_name(js, info.name, name)]
     if silent:
         raise RestoreError(
             f"Cannot merge stream {info.name}: unresponsive consumers would lose their positions "

@@ -1,0 +1,13 @@
+---
+bugfixes:
+  - >-
+    Restores, merges and replacements work while a minority of a stream's servers is down. The stream keeps its replicas, and
+    ``replicas_behind`` names the offline server. They failed with ``replicas_unsupported``.
+  - >-
+    With ``sync_interval: always`` on nats-server 2.15, restores of small messages into one replica were slow or failed with
+    ``restore_dropped``. They now send a V1 snapshot.
+  - Backups of work queues and interest streams no longer fail while clients create and delete consumers.
+  - Backups and restores wait up to 12 seconds for a leader election, instead of failing with ``no_quorum``.
+  - >-
+    The drill of a stream that captures advisories no longer fails. Its salvage no longer adds the private server's advisories,
+    which could displace saved messages.
