@@ -39,7 +39,8 @@ def test_a_stream_that_limits_pending_messages_gets_increments_and_drills(make_s
 
 
 def test_a_queue_that_has_refused_a_consumer_in_a_cluster(make_cluster, tmp_path):
-    cluster = make_cluster(version="2.15.4")
+    """2.15.4 no longer keeps its name."""
+    cluster = make_cluster(version="2.15.3")
     rounds.create_stream(cluster, "Q", retention="workqueue", num_replicas=3)
     rounds.create_consumers(cluster, "Q", ["w"])
     rounds.publish(cluster, "Q.a", b"1", b"2", b"3")

@@ -30,8 +30,8 @@ def back_up_while(cluster, path, change):
 
 
 def test_a_queue_that_gets_a_consumer_and_refuses_another(make_cluster, tmp_path):
-    """The name of the refused one fails each snapshot with consumers, as that of one which is being deleted does."""
-    cluster = make_cluster(version="2.15.4")
+    """On 2.15.3, the refused one fails each snapshot with consumers, as one that is being deleted does by chance."""
+    cluster = make_cluster(version="2.15.3")
     rounds.create_stream(cluster, "Q", retention="workqueue", num_replicas=3)
     rounds.publish(cluster, "Q.a", b"1", b"2")
 
@@ -40,7 +40,7 @@ def test_a_queue_that_gets_a_consumer_and_refuses_another(make_cluster, tmp_path
         config = {"durable_name": "refused", "ack_policy": "explicit"}
         assert "error" in oracle.request(cluster, "CONSUMER.CREATE.Q.refused", {"stream_name": "Q", "config": config})
 
-    back_up_while(cluster, tmp_path / "Q", change)
+    assert rounds.warned(back_up_while(cluster, tmp_path / "Q", change), cause="snapshot_failed")
     rounds.delete_all(cluster)
     rounds.restore_stream(cluster, tmp_path / "Q", settle_timeout=0.1)
     assert list(oracle.consumers(cluster, "Q")) == ["late"]
