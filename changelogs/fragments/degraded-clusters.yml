@@ -11,3 +11,5 @@ bugfixes:
   - >-
     The drill of a stream that captures advisories no longer fails. Its salvage no longer adds the private server's advisories,
     which could displace saved messages.
+  - A replicated stream can be replaced or merged in a cluster that has reached ``max_ha_assets``. Errors name that limit.
+  - A merge no longer refuses a stream because a consumer is just being created or deleted.

@@ -135,6 +135,11 @@ ci:
   - integration/reading/test_jetstream_backup_messages.py::test_each_filter_agrees_with_nats_backup_edit
   - integration/reading/test_timeline.py::test_a_purge_stands_out_from_them[2.15.4]
   - integration/reading/test_jetstream_backup_messages.py::test_a_line_is_the_response_of_the_server[2.15.4]
+  # Beside the nats CLI, under production conditions.
+  - integration/conditions/test_jobs.py::test_drawn_cases[18]
+  - integration/conditions/test_jobs.py::test_drawn_cases[20]
+  - integration/conditions/test_traffic.py::test_a_new_consumer_that_the_snapshot_omits_keeps_its_messages
+  - integration/conditions/test_traffic.py::test_a_salvage_does_not_capture_its_own_advisories
   # Clusters and sites.
   - integration/findings/test_stalled_sourcing.py
   - integration/cluster/test_stale_survivor.py

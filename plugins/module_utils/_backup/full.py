@@ -16,6 +16,7 @@ import os
 from .._base.directories import remove_file
 from .._base.files import write_new
 from .._base.notes import Note
+from .._base.text import listing
 from .._base.threads import Worker
 from .._base.times import format_time, up_to_microsecond
 from .._nats.api import JetStream
@@ -137,7 +138,10 @@ async def _receive(
     try:
         present = await present_consumers(js, source.info.name, listed)
         if present.missing and gives_up:
-            raise failures[-1]
+            raise SnapshotError(
+                f"Cannot back up stream {source.info.name}: consumer {listing(present.missing)} does not respond, and "
+                "a restore without it would drop its messages. Start its servers or delete it, then run again."
+            ) from failures[-1]
     except BaseException:
         snapshot.writer.abandon()
         raise

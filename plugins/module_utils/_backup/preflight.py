@@ -18,7 +18,7 @@ from .._base.text import count, duration, is_or_are
 from .._base.times import MAX_SKEW, SECOND
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError
-from .._nats.listing import is_only_a_name
+from .._nats.listing import settled_consumers
 from .._nats.metadata import MARKER, has_note
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo, is_queue
 from .._nats.release_lines import Line
@@ -127,23 +127,16 @@ async def present_consumers(js: JetStream, stream: str, earlier: Iterable[Consum
 
     `missing` names the new ones that do not respond.
     """
-    listing, known = await js.consumers(stream), {one.name: one for one in earlier}
-    silent = _unanswered(listing) - known.keys()
-    if silent:
-        # A listing also misses a consumer that is just being created or deleted.
-        listing = await js.consumers(stream)
-        silent = {name for name in silent & _unanswered(listing) if not await is_only_a_name(js, stream, name)}
+    known = {one.name: one for one in earlier}
+    listing = await settled_consumers(js, stream, known)
     start = {"consumer_seq": 0, "stream_seq": 0}
     answered = (
         known.get(one.name)
         or dataclasses.replace(one, delivered=start, ack_floor=start, num_ack_pending=0, num_redelivered=0)
         for one in listing.items
     )
-    return Listing((*answered, *(known[name] for name in sorted(_unanswered(listing) & known.keys()))), tuple(silent))
-
-
-def _unanswered(listing: Listing[ConsumerInfo]) -> set[str]:
-    return {*listing.missing, *listing.offline}
+    consumers = (*answered, *(known[name] for name in listing.missing if name in known))
+    return Listing(consumers, tuple(name for name in listing.missing if name not in known))
 
 
 def server_of(js: JetStream, source: Source) -> Json:

@@ -219,12 +219,25 @@ API_ERROR_WORDS: dict[int, str] = {
 }
 
 
+#: The only trace of `max_ha_assets` in a placement error.
+HA_LIMIT = "miscellaneous issue"
+_PLACEMENT = {
+    HA_LIMIT: "A server has probably reached max_ha_assets. Raise it, or delete replicated streams or consumers",
+    "peer offline": "Start the offline servers, or use fewer replicas",
+}
+
+
+def placement_remedy(description: str) -> str:
+    """What to do about a placement error, to append to a message. Empty if the error speaks for itself."""
+    return next((f". {remedy}." for text, remedy in _PLACEMENT.items() if text in description), "")
+
+
 def api_error(what: str, error: dict[str, t.Any]) -> ApiError:
     """Build the error for a JetStream `error` object: `{"code", "err_code", "description"}`."""
     description = str(error.get("description", "unknown error"))
     err_code = error.get("err_code")
     return ApiError(
-        f"{what}: {description} ({err_code})",
+        f"{what}: {description} ({err_code}){placement_remedy(description)}",
         err_code=err_code,
         code=error.get("code"),
         description=description,

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import typing as t
 
+from .._base.waiting import Deadline
 from .api import JetStream
 from .errors import CONSUMER_NOT_FOUND, ApiError, PermissionDeniedError, RequestTimeoutError, or_none
 from .leafnodes import LONGEST_SUBJECT
@@ -16,6 +17,8 @@ from .model import ConsumerInfo, Json, Listing, StreamInfo
 
 #: Requests under way at once. More would not be faster, and would slow the account's applications down.
 AT_ONCE = 16
+# Seconds for two rounds of an election.
+_ELECTION = 18.0
 
 
 async def with_consumers(
@@ -39,7 +42,25 @@ async def with_consumers(
     return [(info, consumers) for info, consumers in zip(every, found) if consumers is not None]
 
 
-async def is_only_a_name(js: JetStream, stream: str, consumer: str) -> bool:
+async def settled_consumers(js: JetStream, stream: str, ignored: t.Collection[str] = ()) -> Listing[ConsumerInfo]:
+    """The consumers of a stream. `missing` has only those that stay silent. `ignored` ones are not waited for.
+
+    A plain listing also misses a consumer that is just being created or deleted, or that is electing a leader.
+    """
+    deadline, listing = Deadline(_ELECTION), await js.consumers(stream)
+    silent = _unanswered(listing).difference(ignored)
+    while silent := {name for name in silent & _unanswered(listing) if not await _is_only_a_name(js, stream, name)}:
+        if not await deadline.pause(0.1):
+            break
+        listing = await js.consumers(stream)
+    return Listing(listing.items, tuple(sorted(silent | _unanswered(listing).intersection(ignored))))
+
+
+def _unanswered(listing: Listing[ConsumerInfo]) -> set[str]:
+    return {*listing.missing, *listing.offline}
+
+
+async def _is_only_a_name(js: JetStream, stream: str, consumer: str) -> bool:
     """Whether a listed consumer does not exist. A cluster keeps the name of one that the stream has refused."""
     try:
         await js.consumer_info(stream, consumer)

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from .errors import ApiError
+from .errors import HA_LIMIT, ApiError
 from .release_lines import ServerText
 
 #: The account or the server has too little memory or storage.
@@ -22,6 +22,11 @@ def lacks_space(exc: ApiError) -> bool:
     return said or exc.error == "insufficient_resources"
 
 
+def lacks_ha_assets(exc: ApiError) -> bool:
+    """Whether the servers have as many Raft groups as `max_ha_assets` allows."""
+    return exc.err_code == NO_PEERS and HA_LIMIT in exc.description
+
+
 def is_stale(exc: Exception) -> bool:
-    """Whether a cluster found no servers with space. It may not have noticed yet that a stream is gone."""
-    return isinstance(exc, ApiError) and exc.err_code == NO_PEERS and lacks_space(exc)
+    """Whether a cluster found no servers with capacity. It may not have noticed yet that a stream is gone."""
+    return isinstance(exc, ApiError) and exc.err_code == NO_PEERS and (lacks_space(exc) or lacks_ha_assets(exc))

@@ -15,7 +15,7 @@ from .._nats.account_limits import replicas_of, reserved_by
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, NatsError
 from .._nats.release_lines import WITHOUT_V2, ServerText
-from .._nats.space import NO_PEERS, STALE_STATS, is_stale, lacks_space
+from .._nats.space import NO_PEERS, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
 from .._repository.errors import ConflictError, RestoreError
 from .errors import OccupiedError
 from .execute import SMALL, Execution
@@ -75,10 +75,11 @@ class Retries:
                 return Phase.SEND
             if exc.err_code == NO_PEERS and execution and execution.phase is Phase.SEND and not lacks_space(exc):
                 requests = execution.choice.requests
-                if not (job.replaced.gone or job.rolls_back):
+                deleted = job.replaced.gone or job.rolls_back
+                if not (deleted or is_stale(exc)):
                     await check_replicas(requests.restore, js)
-                elif requests.may_scale and replicas_of(requests.restore) > 1:
-                    # A server has gone since the probe. The last update reports the replicas that it cannot add.
+                if deleted and requests.may_scale and replicas_of(requests.restore) > 1:
+                    # One replica is better than no stream. The last update reports those that it cannot add.
                     alone = dataclasses.replace(requests, restore={**requests.restore, "num_replicas": 1})
                     execution.choice = dataclasses.replace(execution.choice, requests=alone)
                     return Phase.SEND
@@ -118,7 +119,7 @@ class Retries:
         if ServerText.NOT_A_TAR in exc.description and execution.plan.backup.format == "V2" and js.line.writes_v2:
             js.servers.note_version(WITHOUT_V2)
             return Phase.RECOVER
-        if lacks_space(exc) or exc.error == "maximum_streams_limit":
+        if lacks_space(exc) or is_stale(exc) or exc.error == "maximum_streams_limit":
             return await self._find_space(exc, js, job, execution)
         if isinstance(exc, MisdirectedError) and js.servers.degraded:
             self._draws += 1
@@ -146,7 +147,9 @@ class Retries:
         deleted, choice, plan = job.replaced.gone or job.rolls_back, execution.choice, execution.plan
         waiting = meter.waiting(f"Waiting for the cluster to release the storage reserved for {job.name}")
         unplaced, now = is_stale(exc), choice.requests
-        if job.replaced.reservation.made and (job.replaced.reservation.reserves or not unplaced):
+        if job.replaced.reservation.made and (
+            job.replaced.reservation.reserves or not unplaced or lacks_ha_assets(exc)
+        ):
             await job.replaced.reservation.end(js)
             return Phase.SEND
         if unplaced:

@@ -57,6 +57,7 @@ class Case:
 
     versions: tuple[str, ...] = (DEFAULT_SERVER,)
     settings: tuple[tuple[str, object], ...] = ()
+    spare_assets: int = 0
     state: str = "healthy"
     #: Three clients each create and delete a consumer of S, once a second.
     short_lived_consumers: bool = False
@@ -101,6 +102,7 @@ def draw(seed, *, clustered=False, versions=VERSIONS):
     return Case(
         versions=mix,
         settings=tuple(settings.items()),
+        spare_assets=chance.randrange(3),
         state=chance.choice(STATES) if clustered else "healthy",
         short_lived_consumers=chance.random() < 0.4,
         advisories=chance.random() < 0.3,

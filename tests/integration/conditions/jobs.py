@@ -25,7 +25,8 @@ from servers.ansible import run_module
 
 #: What the CLI prints for a cause, and what our error must have then.
 CAUSES = {
-    r"no suitable peers for placement, peer offline": r"only 2 responding servers",
+    r"no suitable peers for placement, peer offline": r"only 2 responding servers|Start the offline servers",
+    r"no suitable peers for placement, miscellaneous": r"max_ha_assets",
 }
 #: Backups of each tool while consumers come and go, because only some of them meet one that is closing.
 _REPEATS = 8
@@ -47,7 +48,7 @@ class Jobs:
         """What the CLI has printed if it failed; otherwise nothing."""
         self.scene.disturb()
         done = self.cli.run(self.scene, *arguments, user=user, check=False, timeout=_TIMEOUT)
-        return f"exit {done.returncode}: {done.stderr}{done.stdout[-300:]}" if done.returncode else ""
+        return f"exit {done.returncode}: {done.stderr[-300:]}" if done.returncode else ""
 
     def _judge(self, job, ours, theirs):
         """`ours`: our error. `theirs`: that of the CLI, or the loss that it has caused."""
@@ -117,6 +118,8 @@ class Jobs:
         failure = self._cli("backup", "restore", kind, self.folder / kind)
         saved = {name: self.saved[name] for name in names}
         self._judge(f"{kind} {operation}", done["msg"], failure or self._differences(saved, names))
+        if failure:
+            self.scene.delete(names)
 
     def drill(self):
         """The CLI's drill is a restore into an empty server."""

@@ -56,11 +56,10 @@ class Scene(Endpoint):
             self._create(ADVISORIES, subjects=["$JS.EVENT.ADVISORY.>"])
         if case.clustered:
             self.endpoint.settle()
-        # Another account takes what `max_ha_assets` leaves.
-        for number in range(dict(case.settings).get("jetstream.limits.max_ha_assets", 0)):
-            config = {"name": f"N{number}", "num_replicas": 3}
-            if "error" in oracle.request(self, f"STREAM.CREATE.N{number}", config, "other"):
-                break
+        # Another account takes the rest of `max_ha_assets`, or all but one or two.
+        used = (3 + case.sourced + case.advisories) * (case.replicas > 1)
+        for number in range(dict(case.settings).get("jetstream.limits.max_ha_assets", 0) - used - case.spare_assets):
+            oracle.ask(self, f"STREAM.CREATE.N{number}", {"name": f"N{number}", "num_replicas": 3}, "other")
 
     def _create(self, name, **config):
         oracle.ask(self, f"STREAM.CREATE.{name}", {"name": name, "num_replicas": self.case.replicas, **config})
@@ -91,9 +90,14 @@ class Scene(Endpoint):
             self.victim.start(wait=False)
         elif self.case.state == "election":
             self.wait_available()
-            for subject, user in (("STREAM.LEADER.STEPDOWN.S", "app"), ("$JS.API.META.LEADER.STEPDOWN", "sys")):
-                with contextlib.suppress(oracle.OracleError):
-                    oracle.request(self, subject, None, user, timeout=2)
+            # Both tools must meet the same version of the meta leader.
+            versions, leader = self.case.versions, self.endpoint.wait_meta_leader()
+            alike = [node for node, version in zip(self.nodes, versions) if versions.count(version) > 1]
+            preferred = {"placement": {"preferred": next(node.name for node in alike if node is not leader)}}
+            with contextlib.suppress(oracle.OracleError):
+                oracle.request(self, "STREAM.LEADER.STEPDOWN.S", timeout=2)
+            with contextlib.suppress(oracle.OracleError):
+                oracle.request(self, "$JS.API.META.LEADER.STEPDOWN", preferred, "sys", timeout=2)
 
     def patiently(self, work, what):
         """What a plain client gets, once the elections are over."""

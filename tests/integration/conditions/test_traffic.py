@@ -37,7 +37,7 @@ def test_a_queue_that_gets_a_consumer_and_refuses_another(make_cluster, tmp_path
 
     def change():
         rounds.create_consumers(cluster, "Q", ["late"])
-        config = {"durable_name": "refused", "ack_policy": "explicit"}
+        config = {"durable_name": "refused", "ack_policy": "explicit", "filter_subject": "Q.a"}
         assert "error" in oracle.request(cluster, "CONSUMER.CREATE.Q.refused", {"stream_name": "Q", "config": config})
 
     assert rounds.warned(back_up_while(cluster, tmp_path / "Q", change), cause="snapshot_failed")

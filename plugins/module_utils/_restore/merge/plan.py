@@ -16,7 +16,7 @@ from ..._base.text import count
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
 from ..._nats.api import JetStream
-from ..._nats.listing import is_only_a_name
+from ..._nats.listing import settled_consumers
 from ..._nats.metadata import last_merge, merged_at, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, is_queue, removes_messages
 from ..._repository.checks.backup import Backup
@@ -31,7 +31,6 @@ from ..._snapshot.reader import Consumer
 from ..._snapshot.report import SnapshotConsumer, SnapshotReport
 from ..._snapshot.states import time_ns, traits_of
 from ..job import RestoreJob
-from ..live.consumers import wait_for_consumers
 from ..model import with_options
 from ..preflight.checks import check_shape
 from ..verify.missing import live_sequences
@@ -41,9 +40,6 @@ from .history import History, Kind, find_history, verdict_on
 from .log import earlier_merges
 from .recopied import read_copies
 from .stored import UNREADABLE_LIVE, Stored
-
-# Seconds to wait for the consumers. One may be electing its leader.
-_PATIENCE = 6.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -292,14 +288,12 @@ async def held_now(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges]
 async def _all_consumers(js: JetStream, info: StreamInfo) -> tuple[ConsumerInfo, ...]:
     if not info.state.consumer_count:
         return ()
-    listing = await wait_for_consumers(js, info.name, (), _PATIENCE)
-    unanswered = sorted({*listing.missing, *listing.offline})
-    silent = [name for name in unanswered if not await is_only_a_name(js, info.name, name)]
-    if silent:
+    listing = await settled_consumers(js, info.name)
+    if listing.missing:
         raise RestoreError(
             f"Cannot merge stream {info.name}: unresponsive consumers would lose their positions "
-            f"({', '.join(silent)}). The stream is unchanged. Start their servers or delete the consumers, then run "
-            "again. A delete request can take effect even if it times out.",
+            f"({', '.join(listing.missing)}). The stream is unchanged. Start their servers or delete the consumers, "
+            "then run again. A delete request can take effect even if it times out.",
             error="consumers_missing",
         )
     return listing.items

@@ -16,13 +16,13 @@ import dataclasses
 import json
 import typing as t
 
-from ..._nats.account_limits import reserved_by, reserved_like
+from ..._nats.account_limits import replicas_of, reserved_by, reserved_like
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError, placement_remedy
 from ..._nats.hops import chunk_size
 from ..._nats.model import Json, StreamInfo
 from ..._nats.shapes import read_answer
-from ..._nats.space import FULL, NO_PEERS, STALE_STATS, lacks_space
+from ..._nats.space import FULL, NO_PEERS, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
 from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
@@ -31,7 +31,7 @@ from .checks import check_replicas
 from .consumers import of_clients
 from .relax import Requests, may_create, probe_config, relax_after, trial_name
 
-_STREAM_FULL = 10027
+_STREAM_FULL, _NO_RESOURCES = 10027, 10023
 # No server has this tag. If somebody deletes the stream meanwhile, the request cannot create a new one in a cluster.
 NOWHERE = {"tags": ["natsops-nowhere"]}
 _EXISTS = (10058, 10130)
@@ -113,11 +113,14 @@ async def try_with_probe(
     except ApiError as exc:
         if lacks_space(exc) and wanted <= held:
             return  # there is space only after the old stream is deleted
-        if exc.err_code == NO_PEERS and not lacks_space(exc):
+        if lacks_ha_assets(exc) and existing and replicas_of(existing.config) >= max(replicas_of(config), 2):
+            return  # likewise: the new stream needs the Raft groups that the old one frees
+        if exc.err_code == NO_PEERS and not is_stale(exc):
             await check_replicas(config, js)
+        remedy = placement_remedy(exc.description) or ". Change replicas, placement, storage or config."
         raise RestoreError(
             f"Cannot replace stream {config['name']}: the server rejects the new configuration ({exc.description}). "
-            "The stream is unchanged. Change replicas, placement, storage or config.",
+            f"The stream is unchanged{remedy}",
             error=exc.error,
             err_code=exc.err_code,
         ) from exc
@@ -245,6 +248,8 @@ async def _try_consumer(js: JetStream, probe: str, consumer: tuple[str, Json], n
     except PermissionDeniedError:
         return  # the restore of a snapshot does not need this permission
     except ApiError as exc:
+        if lacks_ha_assets(exc) or exc.err_code == _NO_RESOURCES:
+            return  # the probe stream and the old stream still count toward max_ha_assets
         raise RestoreError(
             f"Cannot replace stream {stream}: the server would reject consumer {name}: {exc.description} "
             f"({exc.err_code}). The stream is unchanged. Raise the limit, or change config.",
