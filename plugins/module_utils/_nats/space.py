@@ -12,6 +12,8 @@ from .release_lines import ServerText
 #: The account or the server has too little memory or storage.
 FULL = (10028, 10047)
 NO_PEERS = 10005
+#: From an update of a stream or a new consumer, this means `max_ha_assets`. From a restore, it means a full disk.
+NO_RESOURCES = 10023
 #: Seconds until the meta leader knows the free space of all servers. They report it every ten seconds.
 STALE_STATS = 12.0
 

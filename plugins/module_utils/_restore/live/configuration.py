@@ -19,7 +19,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.normal import stream_changes
-from ..._nats.space import STALE_STATS, is_stale
+from ..._nats.space import NO_RESOURCES, STALE_STATS, is_stale
 from ..._repository.checks.compare import MARKER
 from ..._repository.errors import RestoreError
 from ..origins.wait import wait_for_data, wait_for_replicas
@@ -55,16 +55,25 @@ async def restore_config(
 
 
 async def _update(js: JetStream, config: Json) -> StreamInfo:
-    """Update a stream; try again while it has no leader, or while the servers of its new replicas still look full."""
+    """Update a stream; try again while it has no leader, or while the servers of its new replicas still look full.
+
+    At `max_ha_assets`, interest retention also has to wait until the applications' short-lived consumers are gone.
+    """
     for attempt in range(_ATTEMPTS):
         try:
-            return await retried(lambda: js.update_stream(before_sealing(config)), is_stale, STALE_STATS, pause=1.0)
+            return await retried(
+                lambda: js.update_stream(before_sealing(config)), _lacks_capacity, STALE_STATS, pause=0.3
+            )
         except (ApiError, RequestTimeoutError) as exc:
-            passing = isinstance(exc, RequestTimeoutError) or exc.code == 503
+            passing = isinstance(exc, RequestTimeoutError) or (exc.code == 503 and not _lacks_capacity(exc))
             if not passing or attempt + 1 == _ATTEMPTS:
                 raise
         await asyncio.sleep(_PAUSE * (attempt + 1))
     raise AssertionError("unreachable")
+
+
+def _lacks_capacity(exc: Exception) -> bool:
+    return is_stale(exc) or (isinstance(exc, ApiError) and exc.err_code == NO_RESOURCES)
 
 
 async def _one_by_one(js: JetStream, info: StreamInfo, wanted: Json) -> tuple[StreamInfo, list[Json]]:

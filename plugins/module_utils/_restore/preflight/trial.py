@@ -22,7 +22,7 @@ from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestT
 from ..._nats.hops import chunk_size
 from ..._nats.model import Json, StreamInfo
 from ..._nats.shapes import read_answer
-from ..._nats.space import FULL, NO_PEERS, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
+from ..._nats.space import FULL, NO_PEERS, NO_RESOURCES, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
 from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
@@ -31,7 +31,7 @@ from .checks import check_replicas
 from .consumers import of_clients
 from .relax import Requests, may_create, probe_config, relax_after, trial_name
 
-_STREAM_FULL, _NO_RESOURCES = 10027, 10023
+_STREAM_FULL = 10027
 # No server has this tag. If somebody deletes the stream meanwhile, the request cannot create a new one in a cluster.
 NOWHERE = {"tags": ["natsops-nowhere"]}
 _EXISTS = (10058, 10130)
@@ -248,7 +248,7 @@ async def _try_consumer(js: JetStream, probe: str, consumer: tuple[str, Json], n
     except PermissionDeniedError:
         return  # the restore of a snapshot does not need this permission
     except ApiError as exc:
-        if lacks_ha_assets(exc) or exc.err_code == _NO_RESOURCES:
+        if lacks_ha_assets(exc) or exc.err_code == NO_RESOURCES:
             return  # the probe stream and the old stream still count toward max_ha_assets
         raise RestoreError(
             f"Cannot replace stream {stream}: the server would reject consumer {name}: {exc.description} "
