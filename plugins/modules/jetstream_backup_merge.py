@@ -45,7 +45,9 @@ options:
     description:
       - Format of the new snapshot files. All server versions can restore V(V1). V(V2) requires nats-server 2.15 or
         later.
-      - V(auto) keeps the format of each backup.
+      - V(auto) keeps the format of each backup. The other values also convert backups without incremental backups,
+        including those of the C(nats) CLI.
+      - The C(nats) CLI cannot restore a memory stream from V(V1), but this collection can.
     type: str
     choices: [auto, V1, V2]
     default: auto

@@ -17,14 +17,15 @@ from .._base.lookup import is_dir
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import in_thread
+from .._base.times import format_ns
 from .._nats.errors import OptionsError
-from .._nats.model import Json, StreamState
-from .._repository.checks.backup import Backup, inspect
+from .._nats.model import Json
+from .._repository.checks.backup import Backup
 from .._repository.errors import PathError
 from .._repository.local.as_of import as_of
 from .._repository.local.chain import chained
 from .._repository.local.directory import Staging, check_directory_path, looks_like_backup, normal_path, os_errors
-from .._repository.local.merge import Merged, Wanted, mark_of, merge
+from .._repository.local.merge import Merged, Wanted, identified, mark_of, merge, stored_mark
 from .._repository.local.new_set import link_stream
 from .._repository.local.sets import choose, held_backup, in_ns, listed_sets
 from .._repository.local.wrong_path import SETS, STREAM, STREAMS, account_path, below, has_sets, kind, wrong_path_error
@@ -58,19 +59,22 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     path, dest = account_path(normal_path(params["path"])), normal_path(params["dest"])
     source = held_backup(os.path.realpath(path))
     hold(source)
-    alone, wanted, idle = _wanted(source, params)
+    alone, wanted, idle = _wanted(source, params, stop)
     check_directory_path(dest)
     directory = {name: dest if alone else os.path.join(dest, name) for name, _one, _backup in wanted}
     values: Json = {"path": path, "dest": dest}
     if is_dir(dest) and os.listdir(dest):
-        if not all(_there(directory[name], one, backup) for name, one, backup in wanted) or (
+        there = {name: identified(one, "digest", stop) for name, one in directory.items()}
+        if not all(_is_result(there[name], one, backup) for name, one, backup in wanted) or (
             not alone and set(os.listdir(dest)) != set(directory)
         ):
             raise PathError(
                 f"dest {dest} already contains other data. Remove it, or choose another directory.",
                 error="path_not_backup",
             )
-        values["streams"] = [_json(name, directory[name], "unchanged", one, None) for name, one, _backup in wanted]
+        values["streams"] = [
+            _json(name, directory[name], "unchanged", one, there[name]) for name, one, _backup in wanted
+        ]
         return Outcome(
             False, values, warnings=idle, sentence=merge_sentence(values, context.took, check=context.check_mode)
         )
@@ -100,7 +104,9 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     return Outcome(True, values, warnings=tuple(notes), sentence=merge_sentence(values, context.took, check=False))
 
 
-def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work], tuple[Note, ...]]:
+def _wanted(
+    path: str, params: t.Mapping[str, t.Any], stop: t.Callable[[], bool]
+) -> tuple[bool, list[Work], tuple[Note, ...]]:
     """Whether `path` is the backup of only one stream, the backups to read, and warnings."""
     before = params["before"] or ""
     time_ns = in_ns(before) if before else None
@@ -127,10 +133,13 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work],
     for name, directory in sorted(directories.items()):
         if not alone and name not in selector:
             continue
-        backup = inspect(directory, "none")
-        if time_ns is not None and backup.manifest and span_of(backup.manifest).first > time_ns:
+        backup = identified(directory, "none", stop)
+        # The nats CLI does not record when it took a backup, but that was after the last message.
+        earliest = span_of(backup.manifest).first if backup.manifest else backup.newest
+        if time_ns is not None and earliest > time_ns:
             raise PathError(
-                f"The earliest recovery point of backup {directory} is {backup.manifest.since}, "
+                f"The earliest recovery point of backup {directory} is "
+                f"{backup.manifest.since if backup.manifest else format_ns(earliest)}, "
                 f"which is after {before}. Use an older backup set, or exclude the stream.",
                 error="set_not_found",
             )
@@ -147,15 +156,13 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work],
 
 def _copies(one: Wanted, backup: Backup) -> bool:
     """Whether the backup is already what is wanted."""
-    return not chained(backup) and one.form in ("", backup.format or one.form)
+    return not chained(backup) and one.form in ("", backup.format)
 
 
-def _there(directory: str, one: Wanted, backup: Backup) -> bool:
+def _is_result(there: Backup, one: Wanted, backup: Backup) -> bool:
     """Whether an earlier run made this."""
-    there = inspect(directory, "none")
-    if not there.valid or there.manifest is None or backup.manifest is None:
-        return False
-    return there.manifest == backup.manifest if _copies(one, backup) else there.manifest.merged == mark_of(backup, one)
+    mark = mark_of(there, one) if _copies(one, backup) else stored_mark(there)
+    return there.valid and mark == mark_of(backup, one)
 
 
 def _make(
@@ -164,29 +171,36 @@ def _make(
     """Make the backup in the new directory `stage`, and add to `notes`. Without a `stage`, only check that it can."""
     with meter.stream(name, bytes_in(one.source)):
         if _copies(one, backup):
-            inspect(one.source, "digest", stop).require_valid()
+            backup = identified(one.source, "digest", stop)
+            backup.require_valid()
             if stage:
                 # A hard link has the owner of its source.
                 link_stream(
                     one.source, stage, copy=os.stat(one.source).st_uid != os.stat(os.path.dirname(stage)).st_uid
                 )
             notes += [backup.suspicion.sentence(backup.stream)] if backup.suspicion else []
-            return _json(name, directory, "copied", one, None, backup)
+            return _json(name, directory, "copied", one, backup)
         if stage:
             make_directory(stage)
         done = merge(one, stage, stop, functools.partial(meter.moved, name))
         notes += [done.suspicion.sentence(backup.stream)] if done.suspicion else []
+        notes += [_lost(backup.stream, consumer) for consumer in done.lost]
         return _json(name, directory, "merged", one, done)
 
 
-def _json(
-    name: str, directory: str, status: str, one: Wanted, done: Merged | None, backup: Backup | None = None
-) -> Json:
-    now = inspect(directory, "none") if status == "unchanged" else backup
-    state = done.state if done else now.state if now else StreamState()
+def _lost(stream: str, consumer: str) -> Note:
+    text = (
+        f"consumer {stream} > {consumer} is not in the new backup, because V1 cannot hold consumers in memory or those "
+        "of mirrors and sources. Recreate it after the restore, or restore the original backup with this collection."
+    )
+    return Note("consumer_missing", text, cause="not_in_v1", stream=stream, consumer=consumer)
+
+
+def _json(name: str, directory: str, status: str, one: Wanted, made: Merged | Backup) -> Json:
+    state = made.state
     answer: Json = {"stream": name, "status": status, "source": one.source, "path": directory}
-    answer["format"] = done.form if done else now.format if now else None
+    answer["format"] = made.form if isinstance(made, Merged) else made.format
     answer.update(messages=state.messages, bytes=state.bytes, first_seq=state.first_seq, last_seq=state.last_seq)
-    if done and done.moment:
-        answer["moment"] = {key: done.moment[key] for key in ("from", "to", "exact")}
+    if isinstance(made, Merged) and made.moment:
+        answer["moment"] = {key: made.moment[key] for key in ("from", "to", "exact")}
     return answer

@@ -19,9 +19,10 @@ from ..._snapshot.data import Moved, ignore
 from ..._snapshot.errors import FormatError
 from ..._snapshot.rewrite.selection import Selection
 from ..checks.backup import Backup, inspect
+from ..checks.files import read_backup_json
 from ..checks.suspect import Suspicion
 from ..errors import BackupError, InvalidBackupError
-from ..manifest import Manifest, digest_of, readable
+from ..manifest import Manifest, canonical, digest_of, readable
 from .chain import (
     chained,
     lies_between,
@@ -38,6 +39,8 @@ if t.TYPE_CHECKING:
     from ..._snapshot.reader import Snapshot
 
 Stop = t.Callable[[], bool]
+#: The key in backup.json that stands for `Manifest.merged` in a backup without a manifest. The nats CLI ignores it.
+_MERGED = "natsops_merged"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,6 +63,7 @@ class Merged:
     """The result. `manifest`: `None` for a backup without one.
 
     `moment`: as `chain.lies_between`; `None` for a backup without increments. `suspicion`: the messages that it lacks.
+    `lost`: the consumers that neither the new snapshot nor a manifest has.
     """
 
     manifest: Manifest | None
@@ -67,12 +71,30 @@ class Merged:
     form: str
     moment: Json | None
     suspicion: Suspicion | None
+    lost: tuple[str, ...]
+
+
+def identified(path: str, level: str, stop: Stop | None = None, address: str = "") -> Backup:
+    """As `inspect` at the level `none` or `digest`.
+
+    A backup of the nats CLI has no manifest. Only reading it reveals its format, and only decoding it its damage.
+    """
+    backup = inspect(path, level, stop, address=address)
+    return backup if backup.manifest else inspect(path, "quick" if level == "none" else "full", stop, address=address)
 
 
 def mark_of(backup: Backup, wanted: Wanted) -> str:
-    """Identifies what was merged: the source with all its bytes, the moment and the format."""
-    digest = backup.manifest.digest if backup.manifest else backup.path
+    """Identifies what was merged: the `identified` source with all its bytes, the moment and the format."""
+    if backup.manifest:
+        digest = backup.manifest.digest
+    else:
+        digest = canonical([backup.report and backup.report.sha256, backup.config, backup.state]).hex()
     return hashlib.sha256(f"{digest} {wanted.until_ns} {wanted.form}".encode()).hexdigest()
+
+
+def stored_mark(backup: Backup) -> object:
+    """The `mark_of` the merge that wrote this backup, if one did."""
+    return backup.manifest.merged if backup.manifest else read_backup_json(backup.path)[0].get(_MERGED)
 
 
 def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = ignore) -> Merged:
@@ -85,7 +107,7 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
     from ..._snapshot.rewrite.stream_meta import StreamMeta  # noqa: PLC0415
     from .consumer_states import whole_snapshot  # noqa: PLC0415
 
-    backup = without_later_damage(inspect(wanted.source, "digest", stop, address=wanted.address), wanted.until_ns, stop)
+    backup = without_later_damage(identified(wanted.source, "digest", stop, wanted.address), wanted.until_ns, stop)
     backup.require_valid()
     manifest = backup.manifest
     file_path = ""
@@ -117,14 +139,16 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
     state = (snapshot.state if known else done.state).replace(consumer_count=len(done.consumers))
     form = "V1" if v1 else "V2"
     suspicion = backup.suspected(omissions(backup, snapshot)).suspicion
+    there = {one.name for one in done.consumers}
+    lost = () if manifest else tuple(one.name for one in snapshot.consumers if one.name not in there)
     if not target:
-        return Merged(manifest, state, form, moment, suspicion)
+        return Merged(manifest, state, form, moment, suspicion, lost)
+    mark = {} if manifest else {_MERGED: mark_of(backup, wanted)}
     # Streams in memory count their bytes in another way. So this file has the archive's own state.
-    write_new(os.path.join(target, BACKUP_JSON), readable({"config": config, "state": {**state, **done.state}}))
+    write_new(os.path.join(target, BACKUP_JSON), readable({"config": config, "state": {**state, **done.state}, **mark}))
     if manifest is not None:
         newest = moment is None or moment["newest"]
         made = manifest_of(manifest, snapshot, done)
-        there = {one.name for one in done.consumers}
         manifest = dataclasses.replace(
             made,
             format=form,
@@ -143,7 +167,7 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
             suspect=suspicion,
         )
         write_new(os.path.join(target, MANIFEST), manifest.dump())
-    return Merged(manifest, state, form, moment, suspicion)
+    return Merged(manifest, state, form, moment, suspicion, lost)
 
 
 def _watched(file: t.BinaryIO, stop: Stop | None, moved: Moved) -> Stop:
