@@ -231,7 +231,15 @@ class S3:
         try:
             return getattr(client, work)(Bucket=self._place.bucket, **more)
         except ClientError as exc:
-            raise explained_code(exc.response["Error"].get("Code", ""), self._place, exc.operation_name) from None
+            code = exc.response["Error"].get("Code", "")
+            if work == "put_object_retention" and code in ("MissingContentMD5", "InvalidRequest") and not _md5(b""):
+                raise StoreError(
+                    f"{self._place}: the store rejected an object lock without an MD5 checksum ({code}), and this "
+                    "Python refuses MD5, as in FIPS mode. Upgrade the store and boto3, so that both use newer "
+                    "checksums, and check that the bucket has Object Lock.",
+                    error="store_no_lock",
+                ) from None
+            raise explained_code(code, self._place, exc.operation_name) from None
         except BotoCoreError as exc:
             raise explained(exc, self._place) from None
 
@@ -289,5 +297,13 @@ def endpoint_variable() -> str:
 
 def _add_md5(params: dict[str, t.Any], **_more: t.Any) -> None:
     """Add the checksum that S3 servers such as MinIO before 2025 want. The library sends newer ones only."""
-    digest = hashlib.md5(params["body"], usedforsecurity=False).digest()
-    params["headers"]["Content-MD5"] = base64.b64encode(digest).decode()
+    if digest := _md5(params["body"]):
+        params["headers"]["Content-MD5"] = digest
+
+
+def _md5(content: bytes) -> str:
+    """Empty in a strict FIPS mode, which refuses MD5 even as a checksum."""
+    try:
+        return base64.b64encode(hashlib.md5(content, usedforsecurity=False).digest()).decode()
+    except (AttributeError, ValueError):
+        return ""
