@@ -26,7 +26,7 @@
   ansible.builtin.shell:
     cmd: umask 022 && {{ __backup_host_pip_install }} --retries 1 --requirement /dev/stdin {{ item }}
     stdin: "--only-binary :all:"
-  loop: [cramjam, numba]
+  loop: [cramjam, google-re2, numba]
   register: __backup_host_accelerators
   changed_when: "'Successfully installed' in __backup_host_accelerators.stdout"
   failed_when: false
