@@ -379,7 +379,14 @@ def through_age(
             raise failed[0]
         if process.returncode:
             said = next(programs.output(process, process.stderr, overdue), b"").decode("utf-8", "replace")
-            raise AgeError(said.partition("\n")[0].removeprefix("age: error: ")[:300])
+            reason = said.partition("\n")[0].removeprefix("age: error: ")[:300]
+            if "in FIPS" in reason:  # otherwise an intact backup would count as damaged
+                raise _invalid(
+                    f"age runs in FIPS mode, and its format needs algorithms that FIPS does not approve ({reason}). "
+                    "If your policy permits them, install pyrage or an age binary without FIPS mode. Otherwise omit "
+                    "recipients for new backups, and let the store or the disk encrypt them"
+                )
+            raise AgeError(reason)
 
 
 def _filled(text: str) -> int:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import struct
 from types import SimpleNamespace
 
@@ -64,9 +65,13 @@ async def test_a_failed_backup_leaves_the_deletions_for_the_next_attempt():
     assert (again.gone, again.index.audit) == (Ranges.of([2, 4, 11]), Audit())
 
 
-def test_an_index_of_release_1_3_0_has_had_no_audit():
-    (index := MessageIndex()).load(iter([struct.pack("=QQ", 7, 1), b"", b""]))
-    assert (index.start, index.limit, index.audit) == (7, 1, Audit())
+async def test_an_entry_of_release_1_3_0_keeps_its_deletions_and_claims_no_index(monkeypatch):
+    key = hashlib.blake2s(b"key").digest()[:8]
+    shards = [struct.pack("=8sQ", key, 12) * (number == key[0] << 4 | key[1] >> 4) for number in range(4096)]
+    monkeypatch.setattr(MessageIndex, "dump", lambda _self: [struct.pack("=QQ", 7, 1), b"", b"", *shards])
+    entry = await (await filled(0)).take(point(12))
+    assert entry.gone == Ranges.of([2, 4, 11])
+    assert vars(entry.index) == vars(MessageIndex())
 
 
 async def test_entries_beyond_the_memory_limit_go_to_disk(directory):

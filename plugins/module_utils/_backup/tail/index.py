@@ -28,11 +28,13 @@ MOST_ENTRIES = 4_000_000
 _SHARDS = 4096
 _ENTRY = struct.Struct("=8sQ")
 _HEAD = struct.Struct("=QQ")
+# Release 1.3.0 hashed subjects with BLAKE2, which a Python in FIPS mode refuses.
+_HASH = b"sha256"
 
 
 def keys_of(messages: t.Iterable[Message]) -> list[bytes]:
     """The hashes of their subjects."""
-    return [hashlib.blake2s(one.subject.encode("utf-8", "surrogateescape")).digest()[:8] for one in messages]
+    return [hashlib.sha256(one.subject.encode("utf-8", "surrogateescape")).digest()[:8] for one in messages]
 
 
 class MessageIndex:
@@ -110,15 +112,17 @@ class MessageIndex:
 
     def dump(self) -> t.Iterator[bytes]:
         """Its content, for this machine only."""
-        yield _HEAD.pack(self.start, self.limit) + json.dumps(dataclasses.astuple(self.audit)).encode()
+        yield _HEAD.pack(self.start, self.limit) + _HASH + json.dumps(dataclasses.astuple(self.audit)).encode()
         for part in (self._expiries, self._expiring, *self._shards):
             yield bytes(part)
 
     def load(self, parts: t.Iterator[bytes]) -> None:
-        """Read what `dump` returned."""
+        """Read what `dump` returned. An index with other hashes stays empty, so that a scan can rebuild it."""
         head = next(parts)
+        if not head.startswith(_HASH, _HEAD.size):
+            return
         self.start, self.limit = _HEAD.unpack_from(head)
-        self.audit = Audit(*json.loads(head[_HEAD.size :] or "[]"))  # release 1.3.0 had no audits
+        self.audit = Audit(*json.loads(head[_HEAD.size + len(_HASH) :]))
         self._expiries, self._expiring = array("Q", next(parts)), array("Q", next(parts))
         self._shards = list(map(bytearray, parts))
         self._count()

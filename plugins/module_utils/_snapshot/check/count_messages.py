@@ -70,7 +70,7 @@ class Tally:
     def hashed(self) -> Tally:
         """Return the same tally with a hash of 8 bytes for each subject."""
         if self.subjects is not None:
-            self.subjects = {hashlib.blake2b(subject, digest_size=8).digest() for subject in self.subjects}
+            self.subjects = {hashlib.sha256(subject).digest()[:8] for subject in self.subjects}
         return self
 
     def _cap(self) -> None:
