@@ -30,4 +30,4 @@ additional_build_steps:
     # For the drill, and for the disk of a dead server.
     - COPY --from=docker.io/library/nats:2.15.4 /nats-server /usr/local/bin/nats-server
     # Optional accelerators. A requirements file cannot skip a library that has no wheel for the image.
-    - RUN for name in cramjam numba; do $PYCMD -m pip install --no-cache-dir --only-binary=':all:' $name || echo "Skipped $name"; done
+    - RUN for name in cramjam google-re2 numba; do $PYCMD -m pip install --no-cache-dir --only-binary=':all:' $name || echo "Skipped $name"; done

@@ -11,6 +11,8 @@ class ModuleDocFragment:
     """For restores and exports."""
 
     DOCUMENTATION = r"""
+requirements:
+  - google-re2 (optional), for faster payload filters and for Unicode classes in them
 options:
   subjects:
     description: Select only messages on these subjects. Supports the C(*) and C(>) wildcards. An empty list
@@ -42,8 +44,9 @@ options:
     description:
       - Select only messages whose payload contains a match for one of these regular expressions. A string is one
         expression, even with commas. Payloads are read as UTF-8.
-      - The syntax is that of C(nats backup edit) (RE2), without Unicode character classes, and with flags only at the
-        start or for a group. Unlike in RE2, nested repetitions can be very slow.
+      - The syntax is that of C(nats backup edit) (RE2), which has no lookarounds or backreferences.
+      - Unicode classes such as C(\pL), and expressions with hundreds of repetitions, require the Python library
+        C(google-re2). It also evaluates the others faster.
     type: list
     elements: str
     default: []

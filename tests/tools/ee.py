@@ -16,8 +16,8 @@ from tools import build, checkout, cores
 DEFINITION = checkout.ROOT / "execution-environment.yml"
 #: What jobs import.
 LIBRARIES = ("nats", "nkeys", "google_crc32c", "obstore", "obstore.auth.boto3", "pyrage", "prometheus_client")
-#: The image has them if they have wheels.
-ACCELERATORS = ("cramjam", "numba")
+#: The image has them if they have wheels. Their modules by package.
+ACCELERATORS = {"cramjam": "cramjam", "google-re2": "re2", "numba": "numba"}
 
 
 def check_context(scratch: Path) -> list[str]:
@@ -59,7 +59,7 @@ def check_smoke(scratch: Path) -> None:
         stdout=subprocess.DEVNULL,
         check=True,
     )
-    subprocess.run([programs / "python", "-c", f"import {', '.join(LIBRARIES + ACCELERATORS)}"], check=True)
+    subprocess.run([programs / "python", "-c", f"import {', '.join((*LIBRARIES, *ACCELERATORS.values()))}"], check=True)
     play = scratch / "play.yml"
     play.write_text(build.PLAY, encoding="utf-8")
     extra = json.dumps({"empty": str(empty), "ansible_python_interpreter": str(programs / "python")})

@@ -34,7 +34,9 @@ def sources() -> dict[Path, tuple[str, str]]:
     # The package ansible is here for its collection kubernetes.core.
     locks[LOCKS / "kubernetes.txt"] = (f"ansible=={ANSIBLE}\nkubernetes\nobstore\n-r {RUNTIME}\n", "3.11")
     newest = cores.CORES[cores.OLDEST_AND_NEWEST[1]]
-    image = f"ansible-core=={newest.version}\n-r {RUNTIME.with_name('ee-requirements.txt')}\ncramjam\nnumba\n"
+    image = (
+        f"ansible-core=={newest.version}\n-r {RUNTIME.with_name('ee-requirements.txt')}\ncramjam\ngoogle-re2\nnumba\n"
+    )
     locks[LOCKS / "ee.txt"] = (image, newest.oldest_python)
     mitogen = f"ansible-core=={newest.version}\n-r {RUNTIME}\nmitogen\n"
     locks[LOCKS / "mitogen.txt"] = (mitogen, newest.oldest_python)

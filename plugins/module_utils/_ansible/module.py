@@ -50,6 +50,7 @@ _GAINS = {
     "numba": "faster verification and restores",
     "cramjam": "smaller backups",
     "pyrage": "faster encryption",
+    "google-re2": "faster payload filters",
 }
 #: Errors about files and object stores. Those with `other` can come from a connection to the wrong server.
 _ABOUT_STORAGE = re.compile(r"(path|store|file|manifest)_(?!other)|no_space|wrong_key|set_not_found|backup_invalid")
@@ -294,7 +295,8 @@ def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) ->
     library = getattr(failure, "library", None)
     if library:
         exception = _import_error() if isinstance(failure, MissingLibraryError) else None
-        module.fail_json(msg=missing_library(library), **{**values, "error": "missing_library", "exception": exception})
+        message = f"{safe_line(getattr(failure, 'needed_for', ''))} {missing_library(library)}".lstrip()
+        module.fail_json(msg=message, **{**values, "error": "missing_library", "exception": exception})
     if isinstance(failure, OSError) and failure.errno and not hasattr(failure, "error"):
         failure = refusal_of_the_system(failure)
     word = getattr(failure, "error", None)

@@ -75,7 +75,7 @@ argument_specs:
       backup_host_requirements:
         description: >-
           List of additional lines for the pip requirements file, such as V(--no-index) or V(--find-links /srv/wheels).
-          The role also installs C(cramjam) and C(numba) if pip finds their wheels. List them here to require them.
+          The role also installs C(cramjam), C(google-re2) and C(numba) if pip finds their wheels. List them here to require them.
         type: raw
         default: []
       backup_host_python:

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The role backup_host installs cramjam and numba from wheels only, and its jobs use the compiled kernels."""
+"""The role backup_host installs its optional libraries from wheels only, and its jobs use the compiled kernels."""
 
 import asyncio
 import shutil
@@ -42,7 +42,9 @@ def add_source_of_numba(host, directory):
 
 def installed(host):
     python = ("/opt/natsops/bin/natsops-run", "python", "-c")
-    return [name for name in ("cramjam", "numba") if not host.run(*python, f"import {name}", check=False).returncode]
+    return [
+        name for name in ("cramjam", "re2", "numba") if not host.run(*python, f"import {name}", check=False).returncode
+    ]
 
 
 def kernels_after_a_verification(host):
@@ -65,9 +67,9 @@ def test_an_offline_host_gets_each_accelerator_once_it_has_a_wheel(make_server, 
         assert installed(host) == ["cramjam"]
         assert (controller.changes(), controller.changes("--check")) == (0, 0)
 
-        add_wheels(host, "numba")
+        add_wheels(host, "numba", "google-re2")
         assert "library numba is not installed" not in controller.run().output
-        assert installed(host) == ["cramjam", "numba"]
+        assert installed(host) == ["cramjam", "re2", "numba"]
         assert not host.path(BUILT).exists()
         compiled = kernels_after_a_verification(host)
         assert compiled

@@ -169,7 +169,7 @@ def test_the_installation_of_a_release_is_upgraded_and_removed(release, host, se
     controller = Controller(tmp_path, server, host)
     controller.run()
     assert not old_code.exists()
-    host.run(RUN, "python", "-c", "import cramjam, numba")
+    host.run(RUN, "python", "-c", "import cramjam, numba, re2")
     assert "natsops-archive@APP.service" not in units(host)
     assert outcomes(host, "backup") == ["done", "done"]
     rounds.delete_all(server)

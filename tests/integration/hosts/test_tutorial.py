@@ -161,7 +161,7 @@ def test_the_tutorial_works_as_printed(make_cluster: MakeCluster, release: dict[
         saved = "".join(path.read_text() for path in reader.folder.rglob("*") if path.is_file())
         saved += host.run("journalctl").stdout
         assert [one for one in (secret, "NKEY SEED", "AGE-SECRET-KEY") if one in saved] == []
-        host.run("/opt/natsops/venv/bin/python", "-c", "import cramjam, numba")
+        host.run("/opt/natsops/venv/bin/python", "-c", "import cramjam, numba, re2")
         timers = json.loads(host.run("systemctl", "list-timers", "--output=json", "natsops-*").stdout)
         units = [f"natsops-{name}" for name in ("assess", "backup", "drill", "verify")]
         assert sorted(one["unit"] for one in timers) == [f"{unit}.timer" for unit in units]

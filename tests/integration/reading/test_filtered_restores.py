@@ -3,10 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Restores without poison messages. The filters themselves are compared with the nats CLI in the module's tests."""
 
+import sys
+
 import pytest
 
 from integration import rounds
-from integration.expect import fails
+from integration.expect import fails, untouched
 from integration.reading.kit import BUCKET
 from servers import oracle
 
@@ -63,3 +65,22 @@ def test_a_bucket_without_its_delete_markers_gets_a_warning(make_repository):
     for options, warned in (({"payload_match": ["value"]}, True), ({"exclude_payload_match": ["value"]}, False)):
         rounds.delete_all(own.server)
         assert bool(rounds.warned(own.restore(set="latest", **options), cause="filtered_markers")) == warned
+
+
+def test_without_the_library_only_unicode_classes_are_refused(make_repository, monkeypatch):
+    own = make_repository()
+    own.create("S")
+    rounds.publish(own.server, "S.x", b"a testing kit", b"a TEST kit", b"orderXid", b"order-id", "\xe9".encode())
+    own.backup()
+    options = {**own.server.connection(), **own.where, "set": "latest", "on_conflict": "replace"}
+    options.update(safety_path=str(own.home / "safety"), exclude_payload_match=[r"^\pL$"])
+    with monkeypatch.context() as patch:
+        patch.setitem(sys.modules, "re2", None)
+        for check in (True, False):
+            with untouched(own.home / "repository", endpoint=own.server):
+                words = ("exclude_payload_match", "pL", "pip install 'google-re2'")
+                fails("jetstream_account_restore", options, "missing_library", *words, check=check)
+        own.refuses("missing_library", "google-re2", stream="S", payload_match=[r"\pL"])
+        own.refuses("invalid_options", "lookahead", stream="S", payload_match=["a(?!b)"])
+        own.restore(set="latest", on_conflict="replace", exclude_payload_match=[r"(?i)\Wtest\W", r"order[\s-_]id"])
+        assert sequences(own) == [1, 3, 5]

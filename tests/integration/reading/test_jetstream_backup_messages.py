@@ -394,7 +394,7 @@ def test_bad_input_is_named(make_repository, tmp_path):
     (tmp_path / "link").symlink_to(tmp_path / "target")
     for error, word, options in (
         ("invalid_options", "payload_match: '(a'", {"payload_match": ["(a"]}),
-        ("invalid_options", "exclude_payload_match", {"exclude_payload_match": [r"\pL"]}),
+        ("invalid_options", "exclude_payload_match", {"exclude_payload_match": [r"\p{Nonsense"]}),
         ("invalid_options", "empty", {"exclude_payload_match": [""]}),
         ("invalid_options", "NAME:VALUE", {"headers": [":x"]}),
         ("invalid_options", "Quote", {"headers": [{"Retry": True}]}),

@@ -29,7 +29,7 @@ _DELETE_MARKER = b"NATS/1.0\r\nKV-Operation: DEL\r\n\r\n"
 
 
 def selection(params: t.Mapping[str, t.Any]) -> Selection:
-    """Parse the options of `SELECTION`. Raises OptionsError."""
+    """Parse the options of `SELECTION`. Raises OptionsError and NeedsLibraryError."""
     bounds: dict[str, t.Any] = {}
     for name in ("since", "until"):
         text = (params[name] or "").strip()

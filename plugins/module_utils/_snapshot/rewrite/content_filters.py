@@ -11,7 +11,6 @@ import typing as t
 from dataclasses import dataclass, field
 
 from ..._base.choices import InputError
-from ..._base.patterns import compile_pattern
 
 #: The including and the excluding option of each kind.
 HEADERS, PAYLOADS = ("headers", "exclude_headers"), ("payload_match", "exclude_payload_match")
@@ -20,22 +19,24 @@ OPTIONS = (*HEADERS, *PAYLOADS)
 
 @dataclass(frozen=True)
 class ContentFilter:
-    """One entry of an option. `pattern`: for a header block as bytes, or for a payload as text."""
+    """One entry of an option. `search`: true for a header block or a payload that matches."""
 
     option: str
     text: str
-    pattern: re.Pattern[t.Any] = field(compare=False, repr=False)
+    search: t.Callable[[bytes], object] = field(compare=False, repr=False)
 
     @classmethod
     def of(cls, option: str, text: str) -> ContentFilter:
-        """Raises InputError."""
+        """Raises InputError and NeedsLibraryError."""
         if option in PAYLOADS:
+            from ..._base.patterns.search import compile_pattern  # noqa: PLC0415  few runs need it
+
             return cls(option, text, compile_pattern(text, option))
         name, colon, value = (one.strip() for one in text.encode("utf-8", "surrogateescape").partition(b":"))
         if len(name.split()) != 1 or b"\n" in value:
             raise InputError(f"{option}: {text!r} is not a valid header filter. Specify NAME or NAME:VALUE.")
         rest = rb"[ \t]*%b[ \t]*\r\n" % re.escape(value) if colon else b""
-        return cls(option, text, re.compile(rb"\r\n(?i:%b):%b" % (re.escape(name), rest)))
+        return cls(option, text, re.compile(rb"\r\n(?i:%b):%b" % (re.escape(name), rest)).search)
 
     @property
     def key(self) -> str:
@@ -55,10 +56,8 @@ def passing(
     """
     # Each byte of these integers is the flag of one message.
     kept, matched = int.from_bytes(b"\x01" * len(headers), "big"), dict[str, int]()
-    by_payload = any(one.option in PAYLOADS for one in filters)
-    texts = [one.decode("utf-8", "surrogateescape") for one in payloads] if by_payload else []
     for one in filters:
-        found = map(one.pattern.search, texts if one.option in PAYLOADS else headers)
+        found = map(one.search, payloads if one.option in PAYLOADS else headers)
         flags = int.from_bytes(bytes(map(bool, found)), "big")
         matched[one.option] = matched.get(one.option, 0) | flags
         if flags and unmatched:
