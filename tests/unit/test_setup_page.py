@@ -18,7 +18,7 @@ from tools.checkout import ROOT
 PAGE = (ROOT / "docs" / "setup.md").read_text(encoding="utf-8")
 # Calls whose first argument names a library or a program.
 LOADERS = ("import_module", "find_spec", "shutil.which", "subprocess.Popen", "subprocess.run")
-PACKAGES = {"nats": "nats-py", "yaml": "PyYAML", "botocore": "boto3"}
+PACKAGES = {"nats": "nats-py", "yaml": "PyYAML", "botocore": "boto3", "re2": "google-re2"}
 # What every host of Ansible has. Only mypy reads typing_extensions.
 GIVEN = {"/bin/sh", "mv", "ansible", "ansible_collections", "jinja2", "typing_extensions", *sys.stdlib_module_names}
 VARIABLE = re.compile(r"(?<![\w.])(?:jetstream|natsops)_[a-z_]*[a-z]\b")

@@ -30,7 +30,7 @@ LETTERS += "\u212a\u017f\u0130\u0131\u03c3\u03c2\u03a3\xdf\u1e9e\xfc\xdc\u0663\x
 # Cut off, overlong, a surrogate and beyond Unicode.
 INVALID = (b"\xff", b"\x80", b"\xc3", b"\xe2\x84", b"\xf0\x9f\x98", b"\xc0\xaf", b"\xed\xb2\x80", b"\xf4\x90\x80\x80")
 ESCAPES = r"\d \D \s \S \w \W \n \v \. \- \_ \] \0 \12 \141 \x41 \xfc \xff \x{212a} \x{FFFD} \x{0001f600}".split()
-MEMBERS = r"a-k A-Z +-a \x00-\x{10ffff} \x80-\xff \x{100}-\x{ffff} \x{d800}-\x{dfff}".split()
+MEMBERS = r"a-k A-Z +-a \x00-\x{10ffff} \x80-\xff \x{100}-\x{ffff} \x{d7ff}-\x{e000}".split()
 MEMBERS += "- - ^ [ [:alpha:] [:^lower:] [:space:] [:punct:]".split()
 UNICODE = r"\pL \PL \p{Lu} \p{^Ll} \p{Greek} \pN \p{So} \p{Cs} \p{Any}".split()
 OTHERS = r". . ^ $ \A \z \b \B (?i) (?-i) (?m) (?s) (?U) \Qa.\E \Q\E { {,2} {01} } ] ()".split()
