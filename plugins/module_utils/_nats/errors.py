@@ -219,17 +219,18 @@ API_ERROR_WORDS: dict[int, str] = {
 }
 
 
-#: The only trace of `max_ha_assets` in a placement error.
-HA_LIMIT = "miscellaneous issue"
+#: Parts of a placement error. The first is the only trace of `max_ha_assets`.
+HA_LIMIT, PEER_OFFLINE = "miscellaneous issue", "peer offline"
 _PLACEMENT = {
+    PEER_OFFLINE: "Start the offline servers, or use fewer replicas",
     HA_LIMIT: "A server has probably reached max_ha_assets. Raise it, or delete replicated streams or consumers",
-    "peer offline": "Start the offline servers, or use fewer replicas",
 }
 
 
 def placement_remedy(description: str) -> str:
     """What to do about a placement error, to append to a message. Empty if the error speaks for itself."""
-    return next((f". {remedy}." for text, remedy in _PLACEMENT.items() if text in description), "")
+    remedies = [remedy for text, remedy in _PLACEMENT.items() if text in description]
+    return f". {'. '.join(remedies)}." if remedies else ""
 
 
 def api_error(what: str, error: dict[str, t.Any]) -> ApiError:

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from .errors import HA_LIMIT, ApiError
+from .errors import HA_LIMIT, PEER_OFFLINE, ApiError
 from .release_lines import ServerText
 
 #: The account or the server has too little memory or storage.
@@ -25,8 +25,8 @@ def lacks_space(exc: ApiError) -> bool:
 
 
 def lacks_ha_assets(exc: ApiError) -> bool:
-    """Whether the servers have as many Raft groups as `max_ha_assets` allows."""
-    return exc.err_code == NO_PEERS and HA_LIMIT in exc.description
+    """Whether the servers have as many Raft groups as `max_ha_assets` allows, and no offline one is the obstacle."""
+    return exc.err_code == NO_PEERS and HA_LIMIT in exc.description and PEER_OFFLINE not in exc.description
 
 
 def is_stale(exc: Exception) -> bool:

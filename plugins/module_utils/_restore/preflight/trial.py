@@ -113,8 +113,8 @@ async def try_with_probe(
     except ApiError as exc:
         if lacks_space(exc) and wanted <= held:
             return  # there is space only after the old stream is deleted
-        if lacks_ha_assets(exc) and existing and replicas_of(existing.config) >= max(replicas_of(config), 2):
-            return  # likewise: the new stream needs the Raft groups that the old one frees
+        if lacks_ha_assets(exc) and existing and _frees_groups(existing.config, config):
+            return  # likewise
         if exc.err_code == NO_PEERS and not is_stale(exc):
             await check_replicas(config, js)
         remedy = placement_remedy(exc.description) or ". Change replicas, placement, storage or config."
@@ -129,6 +129,11 @@ async def try_with_probe(
             await _try_consumer(js, probe["name"], consumer, number, config["name"])
     finally:
         await _delete(js, probe["name"])
+
+
+def _frees_groups(old: Json, new: Json) -> bool:
+    """Whether the deletion of the old stream frees a Raft group on enough servers that can take the new one."""
+    return replicas_of(old) >= max(replicas_of(new), 2) and old.get("placement") == new.get("placement")
 
 
 async def can_stage(js: JetStream, stream: str, size: int) -> bool | None:
