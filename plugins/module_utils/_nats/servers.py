@@ -179,11 +179,11 @@ class Survey:
         self._lines.clear()
 
     def note_replicas(self, replicas: int, streams: t.Iterable[StreamInfo] = ()) -> None:
-        """Set `degraded` if fewer servers have responded than a stream has replicas, or if these streams miss one."""
-        if self.found and not self.degraded:
-            self.degraded = len(self.found) < replicas or any(
-                group_view(one.cluster).down(self.found) for one in streams
-            )
+        """Set `degraded` if only two servers have responded, or fewer than `replicas`, or these streams miss one."""
+        live = self.found
+        if live and not self.degraded:
+            self.degraded = len(live) == 2 or len(live) < replicas
+            self.degraded |= any(group_view(one.cluster).down(live) for one in streams)
 
     def fitting(self, placement: Json) -> list[Server]:
         """The servers that can get a stream with this placement. Without a cluster in it, the own one is first."""

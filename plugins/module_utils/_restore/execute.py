@@ -328,18 +328,20 @@ class Execution:
         except MisdirectedError:
             raise
         except RequestTimeoutError as exc:
-            if js.servers.degraded:
+            # A server with an orphaned replica ignores the meta log. Two servers have no quorum unless both follow it.
+            no_orphan = self.plan.existing is not None or job.options.strays is not None or len(js.servers.found) == 2
+            if js.servers.degraded and no_orphan:
                 text = "the cluster assigned the restore to a server that is down"
                 raise MisdirectedError(
                     f"restore of {name}: {text}", err_code=None, code=None, description=text
                 ) from exc
-            if not js.clustered or self.plan.existing is not None or job.options.strays is not None:
+            if not js.clustered or no_orphan:
                 raise
             # Cleaning up would delete a copy that a server keeps under this name.
             self.announced = False
             raise RequestTimeoutError(
-                f"{exc.message} A server may have an orphaned replica of this stream. To avoid losing that replica, "
-                "run again with system account credentials in the system option."
+                f"{exc.message} A server may be down, or have an orphaned replica of this stream. To avoid losing "
+                "that replica, run again with system account credentials in the system option."
             ) from exc
         except ApiError as exc:
             self.announced = False

@@ -14,12 +14,13 @@ import threading
 
 import nats.errors
 
+from integration import rounds
 from integration.restore.quotas import MESSAGE, store
 from servers import bulk, oracle
 from servers.server import Endpoint, wait_for
 
 ADVISORIES = "ADVISORIES"
-_SETTLE = 90.0
+_SETTLE, _READ_ALL = 90.0, 1000
 
 
 class Scene(Endpoint):
@@ -142,13 +143,20 @@ class Scene(Endpoint):
         """The configuration, the messages and the durable consumer of these streams."""
 
         def read(name):
-            config = oracle.ask(self, f"STREAM.INFO.{name}")["config"]
+            info = oracle.ask(self, f"STREAM.INFO.{name}")
+            config, state = info["config"], info["state"]
             keys = ("subjects", "retention", "storage", "compression", "num_replicas", "allow_direct")
             if name == ADVISORIES:
                 # Each request is an advisory, so this stream never stands still.
                 messages = [oracle.ask(self, f"STREAM.MSG.GET.{name}", {"seq": 1})["message"]]
+            elif state["messages"] > _READ_ALL:
+                # A consumer would exceed a small `max_pending`, and a request for each message takes minutes.
+                sample = range(state["first_seq"], state["last_seq"], 499)
+                answers = rounds.ask_many(self, ((f"STREAM.MSG.GET.{name}", {"seq": one}) for one in sample))
+                messages = [[state[key] for key in ("messages", "bytes", "last_seq", "last_ts")]]
+                messages += [one["message"] for one in answers]
             else:
-                messages = oracle.dump(self, name)
+                messages = oracle.fetch(self, name)
             return {
                 "config": {key: config.get(key) for key in keys},
                 "messages": messages,
