@@ -25,6 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
     InvalidBackupError,
     PathError,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import normal_path
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import load
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import LATEST
 
@@ -135,13 +136,13 @@ def old_backups(paths: t.Iterable[str], max_age: float, now: float) -> list[Json
 
 def _newest_sets(path: str) -> dict[str, t.Any]:
     """The file of each account's newest set; None if it has no finished one. Raises UnreadableError."""
-    directories = [path] if lookup.exists(os.path.join(path, LATEST)) else []
+    directories = [path] if lookup.exists(normal_path(os.path.join(path, LATEST))) else []
     if not directories:
         directories = [one.path for one in lookup.entries(path) if one.is_dir() and not one.name.startswith(".")]
     found: dict[str, t.Any] = {}
     for directory in directories:
         try:
-            found[os.path.basename(directory)] = load(os.path.realpath(os.path.join(directory, LATEST)))
+            found[os.path.basename(directory)] = load(os.path.realpath(normal_path(os.path.join(directory, LATEST))))
         except InvalidBackupError:
             found[os.path.basename(directory)] = None
     return found

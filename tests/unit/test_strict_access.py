@@ -49,6 +49,7 @@ ALLOWED = {
     ),
     "It is a shortcut. In doubt, the strict check follows.": (
         "_repository/local/continuous.py:unchanged",
+        "_repository/local/directory.py:latest_set",
         "_repository/local/previous.py:_intact",
         "_repository/local/previous.py:described",
         "_repository/local/previous.py:glance",

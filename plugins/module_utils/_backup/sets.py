@@ -99,8 +99,6 @@ class SetBackup(AccountBackup):
         #: When the servers listed the streams. What the run finds unchanged is current up to then.
         self._moment = ""
         self._streams: t.Sequence[StreamInfo] = ()
-        #: Whether the run takes the directory's lock again and again, each time for moments.
-        self._brief = False
         #: What the file of the newest set says after the run.
         self.about: SetFile | None = None
 
@@ -147,7 +145,7 @@ class SetBackup(AccountBackup):
             self._note_change(results)
             self.set = "" if self.changed or not self._previous else self._previous.name
             return results, [*notes, *warnings, *self._doubts]
-        with Staging(self._path, brief=self._brief) as staging, Worker() as writer:
+        with Staging(self._path, brief=self._is_interval) as staging, Worker() as writer:
             notes = (*notes, *self._tidy())
             self._refuse(listing, staging.stage)
             self._previous = self._find_previous()

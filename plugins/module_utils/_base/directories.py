@@ -27,6 +27,7 @@ from .files import (
     make_directories,
     make_directory,
     open_directory,
+    open_file,
     sync,
 )
 from .lookup import nearest_existing, status
@@ -36,6 +37,7 @@ _RENAME_EXCHANGE = 2
 _libc = ctypes.CDLL(None, use_errno=True)
 # From this many directories on, one sync of the whole file system is faster than three for each directory.
 _MANY = 4
+_PIECE = 1 << 20
 _SYNC_FILE_RANGE_WRITE = 2
 
 
@@ -101,12 +103,32 @@ def remove_path(path: str) -> None:
         remove_tree(name, within)
 
 
-def link_file(source: str, target: str, kind: Kind) -> None:
-    """Make `target` a hard link to a file, or a copy if the file system has no hard links."""
+def try_link(source: str, target: str) -> bool:
+    """Make `target` a hard link to a file. Return false if that fails: a copy then works, or names the cause."""
     try:
         os.link(source, target, follow_symlinks=False)
     except OSError:
+        return False
+    return True
+
+
+def link_file(source: str, target: str, kind: Kind) -> None:
+    """Make `target` a hard link to a file, or a copy if the file system has no hard links."""
+    if not try_link(source, target):
         copy_file(source, target, kind)
+
+
+def same_content(one: str, other: str) -> bool:
+    """Whether two files are hard links or copies of each other, or are both missing. Raises FileError."""
+    first, second = status(one), status(other)
+    if first is None or second is None:
+        return first is second
+    if os.path.samestat(first, second):
+        return True
+    if first.st_size != second.st_size or not (stat.S_ISREG(first.st_mode) and stat.S_ISREG(second.st_mode)):
+        return False
+    with open_file(one, ANY) as left, open_file(other, ANY) as right:
+        return all(left.read(_PIECE) == right.read(_PIECE) for _start in range(0, first.st_size, _PIECE))
 
 
 def copy_tree(source: str, target: str) -> None:

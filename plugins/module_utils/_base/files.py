@@ -41,11 +41,16 @@ _TYPES = (
 )
 _DIRECTORY = os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC
 _NEW = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC
+_LOCK = os.O_RDWR | os.O_APPEND | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 _TAG = ".natsops-new"
 _LONGEST = 200
 # A file is written in moments. What is older was left by a run that was killed.
 _STALE = 3600.0
 AnyPath = t.Union[str, "os.PathLike[str]"]
+#: How file systems refuse a feature that they lack, such as links or modes. SMB clients also use EACCES.
+UNSUPPORTED = frozenset((errno.EPERM, errno.EACCES, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK))
+# The same for locks and the sync of a directory.
+_UNAVAILABLE = frozenset((errno.EINVAL, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.ENOLCK))
 # The remedy for each error number.
 _REMEDIES = {
     errno.EACCES: "Correct its owner or mode (for a repository, with chown -R), or run as another user",
@@ -67,6 +72,7 @@ _REMEDIES = {
     errno.ENFILE: "Raise the open file limit",
     errno.EFBIG: "Check which program wrote the file",
     errno.ETIMEDOUT: "Check the mount",
+    errno.ENOLCK: "Enable locks on the mount (for NFS, start rpc.statd or use version 4), or choose another location",
 }
 # These say what is at a path: nothing, or nothing that can be read as a file. Any other error leaves that unknown.
 _CONCLUSIVE = (errno.ENOENT, errno.ENOTDIR, errno.ENAMETOOLONG, errno.ELOOP, errno.EISDIR, errno.ENXIO)
@@ -479,9 +485,25 @@ def write_new(
     with closing(create(path, within=within, like=like)) as descriptor, explaining(path):
         write_all(descriptor, content)
         if mode is not None:
-            os.fchmod(descriptor, mode)
+            _set_mode(descriptor, mode)
         if sync:
             os.fsync(descriptor)
+
+
+@contextlib.contextmanager
+def if_supported(numbers: t.Container[int | None] = UNSUPPORTED) -> t.Iterator[None]:
+    """End the block without an error if the file system lacks what it uses."""
+    try:
+        yield
+    except OSError as exc:
+        if exc.errno not in numbers:
+            raise
+
+
+def _set_mode(descriptor: int, mode: int) -> None:
+    """On a share without modes, the mount options decide who may read."""
+    with if_supported():
+        os.fchmod(descriptor, mode)
 
 
 def temporary_name(name: str) -> str:
@@ -547,11 +569,11 @@ def replacing(
                 yield descriptor
                 with naming(path):
                     if mode is not None:
-                        os.fchmod(descriptor, mode)
+                        _set_mode(descriptor, mode)
                     os.fsync(descriptor)
             with naming(path):
                 os.replace(temporary, name, src_dir_fd=offset, dst_dir_fd=offset)
-                os.fsync(offset)
+                sync_names(offset)
         except BaseException:
             with contextlib.suppress(OSError):
                 os.unlink(temporary, dir_fd=offset)
@@ -580,8 +602,10 @@ def open_lock(
     path: AnyPath, *, within: int | None = None, new: bool = False, like: os.stat_result | None = None
 ) -> int:
     """Open a lock file, or create it, and return its descriptor. Raises FileError if it is not a regular file."""
-    flags = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC | (os.O_EXCL if new else 0)
-    descriptor = _open_new(path, flags, within, like)
+    return _require_lock(_open_new(path, _LOCK | os.O_CREAT | (os.O_EXCL if new else 0), within, like), path)
+
+
+def _require_lock(descriptor: int, path: AnyPath) -> int:
     found = os.fstat(descriptor)
     # With a second hard link, the lock's text would also appear in another file.
     if not stat.S_ISREG(found.st_mode) or found.st_nlink > 1:
@@ -596,23 +620,33 @@ def open_lock(
 
 
 def take_lock(descriptor: int, *, shared: bool = False) -> None:
-    """Lock an open file until it is closed. Raises BlockingIOError if another process has it."""
-    fcntl.flock(descriptor, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
+    """Lock an open file until it is closed. Raises BlockingIOError if another process has it, and NoLocksError."""
+    try:
+        fcntl.flock(descriptor, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
+    except OSError as exc:
+        if exc.errno == errno.EACCES:  # how SMB reports a conflict
+            raise BlockingIOError(errno.EAGAIN, os.strerror(errno.EAGAIN)) from exc
+        if exc.errno in _UNAVAILABLE:
+            name = "Lock file"
+            with contextlib.suppress(OSError):
+                name = os.readlink(f"/proc/self/fd/{descriptor}")
+            raise NoLocksError(errno.ENOLCK, "its file system does not support locks", name) from exc
+        raise
 
 
-def open_existing_lock(path: AnyPath) -> int:
+def open_existing_lock(path: AnyPath, *, within: int | None = None) -> int:
     """Open the lock file of another run. Raises FileNotFoundError and FileError."""
-    with explaining(path):
-        descriptor = os.open(path, os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
-    if not stat.S_ISREG(os.fstat(descriptor).st_mode):
-        os.close(descriptor)
-        raise FileError(errno.EINVAL, "it is not a regular file", os.fspath(path))
-    return descriptor
+    with explaining(path, within):
+        return _require_lock(os.open(path, _LOCK, dir_fd=within), path)
 
 
 def copy_file(source: AnyPath, target: AnyPath, kind: Kind) -> None:
     """Copy the regular file `source` to the new file `target`."""
     with closing(open_descriptor(source, kind)) as reader, closing(create(target)) as writer, explaining(target):
+        # A file server copies by itself, and may share the blocks. If that fails, the second loop does the rest.
+        with contextlib.suppress(OSError):
+            while hasattr(os, "copy_file_range") and os.copy_file_range(reader, writer, 1 << 30):
+                pass
         while block := os.read(reader, 1 << 20):
             write_all(writer, block)
 
@@ -638,12 +672,16 @@ def scratch_directory(parent: AnyPath, prefix: str) -> str:
 
 def sync(path: AnyPath) -> None:
     """Write a regular file or a directory to disk (fsync)."""
-    if stat.S_ISDIR(os.lstat(path).st_mode):
-        descriptor = open_directory(path, follow=False)
-    else:
-        descriptor = open_descriptor(path, ANY)
+    is_directory = stat.S_ISDIR(os.lstat(path).st_mode)
+    descriptor = open_directory(path, follow=False) if is_directory else open_descriptor(path, ANY)
     with closing(descriptor), explaining(path):
-        os.fsync(descriptor)
+        (sync_names if is_directory else os.fsync)(descriptor)
+
+
+def sync_names(directory: int) -> None:
+    """Write an open directory to disk. Some shares cannot: their server does it with each change of a name."""
+    with if_supported(_UNAVAILABLE):
+        os.fsync(directory)
 
 
 # ------------------------------------------------------------
@@ -671,6 +709,10 @@ class UnreadableError(FileError):
 
     def __str__(self) -> str:
         return f"Cannot read {super().__str__()}"
+
+
+class NoLocksError(FileError):
+    """The file system has no locks, as NFS without its lock service. So it is unknown who else uses the file."""
 
 
 def explained(exc: OSError, path: str | os.PathLike[str], within: int | None = None) -> OSError:

@@ -59,7 +59,7 @@ def hand_over(descriptor: int, owner: Owner) -> None:
         return
     if not (os.listdir(descriptor) if stat.S_ISDIR(found.st_mode) else found.st_size or found.st_nlink > 1):
         # Some file systems have no owners. If it matters, the owner's next run names the file.
-        with contextlib.suppress(PermissionError):
+        with contextlib.suppress(OSError):
             os.fchown(descriptor, *owner)
 
 

@@ -16,7 +16,18 @@ import time
 import typing as t
 
 from .._base.directories import remove_path
-from .._base.files import ANY, Kind, UnreadableError, make_directory, read_bytes, read_pieces, sync, why, write_chunks
+from .._base.files import (
+    ANY,
+    UNSUPPORTED,
+    Kind,
+    UnreadableError,
+    make_directory,
+    read_bytes,
+    read_pieces,
+    sync,
+    why,
+    write_chunks,
+)
 from .._base.lookup import files_below, is_dir, is_regular
 from .place import Place, StoreError, UnsupportedError
 
@@ -55,7 +66,7 @@ def _appear(place: Place, part: str, path: str) -> bool:
     except FileExistsError:
         return False
     except OSError as exc:
-        if exc.errno in (errno.EPERM, errno.ENOTSUP, errno.ENOSYS):  # exFAT, and many SMB and FUSE mounts
+        if exc.errno in UNSUPPORTED:  # exFAT, and many SMB and FUSE mounts
             raise UnsupportedError(place, "hard links") from None
         raise
     return True
@@ -72,12 +83,7 @@ def _make(path: str) -> None:
 
 
 def _sync_name(path: str) -> None:
-    try:
-        sync(os.path.realpath(os.path.dirname(path)))
-    except OSError as exc:
-        # Some shares cannot sync a directory. Their server does it when it gives the name.
-        if exc.errno not in (errno.EINVAL, errno.ENOTSUP):
-            raise
+    sync(os.path.realpath(os.path.dirname(path)))
 
 
 def clear(place: Place, prefix: str, is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:

@@ -347,7 +347,7 @@ def _places(path: str, account: str, depth: int) -> t.Iterator[tuple[str, str]]:
     if looks_like_backup(path):
         yield path, account
         return
-    newest = os.path.join(path, LATEST)
+    newest = normal_path(os.path.join(path, LATEST))
     if is_dir(newest):
         yield from _places(os.path.realpath(newest), account_of(os.path.basename(path)), depth - 1)
     elif depth:

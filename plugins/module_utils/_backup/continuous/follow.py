@@ -21,6 +21,7 @@ from ..._nats.model import Json
 from ..._nats.options import Options, split_servers
 from ..._nats.session import Session
 from ..._repository.errors import FollowedError, LockedError
+from ..._repository.local.lock_file import POLL
 from ..._repository.repository import Repository
 from ..._repository.results import StreamResult
 from ..._store.place import StoreError
@@ -148,7 +149,8 @@ class Follow:
                     break
                 # No time between the end of a chain and the next full backup can be restored. So that follows at once.
                 if not self.known.ended:
-                    await self._pause(min(begun + self._interval, self._end))
+                    # Even after a long interval, a run that waits for the lock gets its turn.
+                    await self._pause(min(max(begun + self._interval, time.monotonic() + 2 * POLL), self._end))
         finally:
             await self._close()
             self.known.deletions.flush()

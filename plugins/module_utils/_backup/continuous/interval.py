@@ -65,7 +65,6 @@ class Interval(SetBackup):
         #: Whether the repository is as the last interval left it.
         self._same = False
         self._glances = False
-        self._brief = bool(known.set)
         #: When the server listed the streams.
         self.listed = 0.0
         self._kept: dict[str, str] = {}

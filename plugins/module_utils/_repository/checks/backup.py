@@ -13,6 +13,7 @@ import os
 import re
 import typing as t
 
+from ..._base.directories import same_content
 from ..._base.files import DATA, SIDE_FILE, UnreadableError, file_size, read_optional
 from ..._base.lookup import is_regular, status
 from ..._base.notes import Note
@@ -546,6 +547,6 @@ def _older_set(path: str) -> str:
     for name in sorted(os.listdir(account), reverse=True) if data and _SET.fullmatch(own) else ():
         others = [os.path.join(account, name, stream, one) for one in (DATA_V2, DATA_V1)]
         there = [one for one in others if name < own and _SET.fullmatch(name) and is_regular(one)]
-        if there and not os.path.samefile(there[0], os.path.join(path, data[0])):
+        if there and not same_content(there[0], os.path.join(path, data[0])):
             return name
     return ""

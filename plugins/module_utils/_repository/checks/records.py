@@ -12,8 +12,9 @@ import json
 import os
 import typing as t
 
+from ..._base.directories import same_content
 from ..._base.files import SIDE_FILE, UnreadableError, read_optional, replace_file, why
-from ..._base.lookup import is_link, status
+from ..._base.lookup import exists, is_link, status
 from ..._base.notes import Note
 from ..._base.shapes import stamped, too_new
 from ..._base.times import now
@@ -52,15 +53,22 @@ def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any], *, damage
     # One set can lose its link to a file that is intact in the others.
     files = backup.manifest.files if backup.manifest else ()
     names = [damaged_file(backup, files).name] if damage and files else [one.name for one in files]
-    for path, place in _sharing(backup.path):
+    for path, place in _sharing(backup.path, copies=damage):
         with contextlib.suppress(OSError):
-            if _inodes(path, names) == _inodes(backup.path, names) and not _newer(os.path.join(path, name)):
+            if _share(path, backup.path, names, copies=damage) and not _newer(os.path.join(path, name)):
                 replace_file(os.path.join(path, name), content, same=place)
     try:
         later = _extended(backup) if damage else None
     except OSError as exc:
         return why(exc)
     return write_note(later, name, {**note, "identity": identity(later)}) if later else ""
+
+
+def _share(one: str, other: str, names: t.Sequence[str], *, copies: bool) -> bool:
+    """Whether two directories have the same files. Damage holds for their `copies` too, a passed check does not."""
+    if copies:
+        return all(same_content(os.path.join(one, name), os.path.join(other, name)) for name in names)
+    return _inodes(one, names) == _inodes(other, names)
 
 
 def _inodes(path: str, names: t.Iterable[str]) -> tuple[tuple[int, int] | None, ...]:
@@ -86,7 +94,7 @@ def _extended(backup: Backup) -> Backup | None:
         later = inspect(os.path.join(choose(listed_sets(account), account).path, stream), "none")
         file = damaged_file(backup, backup.manifest.files)
         one, other = os.path.join(backup.path, file.name), os.path.join(later.path, in_chain(file).name)
-        if later.manifest and identity(later) != identity(backup) and os.path.samefile(one, other):
+        if later.manifest and identity(later) != identity(backup) and exists(one) and same_content(one, other):
             return later
     return None
 
@@ -122,16 +130,16 @@ def _newer(path: str) -> str:
         return ""
 
 
-def _sharing(path: str) -> t.Iterator[tuple[str, tuple[int, int]]]:
+def _sharing(path: str, *, copies: bool) -> t.Iterator[tuple[str, tuple[int, int]]]:
     """The directories of the same backup in other sets, each with its device and inode.
 
-    Unchanged backups are hard links. Without this, damage found in an older set would stay unknown to the newest one.
+    Without this, damage found in an older set would stay unknown to the newest one. `copies`: as in `_share`.
     """
     own_set, stream = os.path.split(os.path.abspath(path))
     account = os.path.dirname(own_set)
     with contextlib.suppress(OSError):
         manifest = os.lstat(os.path.join(path, MANIFEST))
-        if manifest.st_nlink < 2 or not is_set_name(os.path.basename(own_set)):
+        if (manifest.st_nlink < 2 and not copies) or not is_set_name(os.path.basename(own_set)):
             return
         for name in os.listdir(account):
             other = os.path.join(account, name, stream)
@@ -139,7 +147,7 @@ def _sharing(path: str) -> t.Iterator[tuple[str, tuple[int, int]]]:
                 continue
             with contextlib.suppress(OSError):
                 place = os.lstat(other)
-                if os.path.samestat(manifest, os.lstat(os.path.join(other, MANIFEST))):
+                if _share(path, other, [MANIFEST], copies=copies):
                     yield other, (place.st_dev, place.st_ino)
 
 

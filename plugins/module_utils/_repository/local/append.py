@@ -10,7 +10,6 @@ import itertools
 import os
 import typing as t
 
-from ..._base.directories import link_file
 from ..._base.files import DATA, read_pieces, write_chunks
 from ..._snapshot.errors import FormatError
 from ..._snapshot.increments.join import count_to_join
@@ -23,14 +22,19 @@ from .directory import TAILS
 _COPY = 1 << 20
 
 
-def append_increment(path: str, manifest: Manifest, increment: Increment, stage: str) -> tuple[FileDigest, ...]:
-    """Stage the files of the backup in `path` with one more increment. Raises FormatError and OSError."""
+def append_increment(
+    path: str, manifest: Manifest, increment: Increment, stage: str, share: t.Callable[[str, str], None]
+) -> tuple[FileDigest, ...]:
+    """Stage the files of the backup in `path` with one more increment. Raises FormatError and OSError.
+
+    `share` gets the old and the new path of each file that stays as it is.
+    """
     files, tails = {one.name: one for one in manifest.files}, tails_of(manifest)
     base = sum(one.size for one in manifest.files if one.name not in tails)
     number = len(tails) - count_to_join([files[name].size for name in tails], increment.size, base)
     joined = [_verified(path, files.pop(name)) for name in tails[number:]]
     for file in files.values():
-        link_file(os.path.join(path, file.name), os.path.join(stage, in_chain(file).name), DATA)
+        share(os.path.join(path, file.name), os.path.join(stage, in_chain(file).name))
     return (*map(in_chain, files.values()), write_tail(os.path.join(stage, TAILS[number]), increment, joined))
 
 

@@ -13,6 +13,7 @@ import os
 import typing as t
 
 from ..._base.directories import directory, sync_directories
+from ..._base.files import sync_names
 from ..._base.threads import Worker
 from ..._base.waiting import within
 from .directory import Staging, os_errors, path_error
@@ -75,7 +76,7 @@ class Committer:
                 with self._staging.publishing(parent) as move:
                     outcomes += [_moved(move, stage, final) for stage, final, _future in some]
                 with directory(parent) as above:
-                    os.fsync(above)
+                    sync_names(above)
         except OSError as exc:
             return [path_error(final, exc) for _stage, final, _future in batch]
         return outcomes

@@ -9,20 +9,25 @@ from __future__ import annotations
 import contextlib
 import datetime
 import os
+import stat
 import typing as t
 
-from ..._base.directories import remove_path
+from ..._base.directories import link_file, remove_path, same_content, try_link
+from ..._base.files import DATA, SIDE_FILE, copy_file
 from ..._base.locks import is_held
-from ..._base.lookup import exists
+from ..._base.lookup import exists, status
 from ..._base.notes import Note
+from ..errors import InvalidBackupError
+from ..manifest import load_manifest
 from ..prune import needed_by_streams, required_sets
 from ..writer import Stop
-from .directory import CHECKED, DRILLED, MANIFEST
+from .directory import CHECKED, DRILLED, MANIFEST, latest_set
 from .held import needed_sets
 from .new_set import link_stream, remove_set, removing
+from .previous import DirectoryBackups
 from .prune import pin_of, pin_path, write_pin
 from .set_file import SetFile, set_path
-from .sets import LATEST, BackupSet, is_set_name
+from .sets import BackupSet, is_set_name
 from .stream_directory import directory_of
 from .writer import DirectoryWriter
 
@@ -32,11 +37,48 @@ _REMEMBERED = 5
 KEPT = 3
 
 
+class _Deferring(DirectoryBackups):
+    """Without hard links, it leaves the unchanged files of a chain to `complete`.
+
+    A copy in each interval would cost as much as the whole stream, and a set that goes anyway has the same files.
+    """
+
+    def __init__(self) -> None:
+        #: The directory of the set whose files can wait.
+        self.newest = ""
+        #: The source of each file that a staged backup lacks.
+        self.lacking: dict[str, dict[str, str]] = {}
+
+    def _share(self, source: str, target: str) -> None:
+        if os.path.dirname(os.path.dirname(source)) != self.newest:
+            super()._share(source, target)
+        elif not try_link(source, target):
+            stage, name = os.path.split(target)
+            self.lacking.setdefault(stage, {})[name] = source
+
+    def complete(self, staged: str, old: str) -> None:
+        """Add what a staged backup lacks. `old`: the stream's directory in a removed set, or empty."""
+        sources, manifest, spare = self.lacking[staged], load_manifest(staged), None
+        with contextlib.suppress(InvalidBackupError):
+            spare = load_manifest(old) if old else None
+        # A full backup can have replaced the increment since.
+        for file in manifest.files if manifest else ():
+            target = os.path.join(staged, file.name)
+            if exists(target):
+                continue
+            found = status(os.path.join(old, file.name)) if spare and file in spare.files else None
+            if found and stat.S_ISREG(found.st_mode) and found.st_size == file.size:
+                os.rename(os.path.join(old, file.name), target)
+            else:
+                copy_file(sources[file.name], target, DATA)
+
+
 class ContinuousWriter(DirectoryWriter):
     """While the newest set is its own, it reads no other sets and checks no backups."""
 
     def __init__(self, path: str) -> None:
         super().__init__(path, check=False)
+        self.previous = self._chains = _Deferring()
         self._own: BackupSet | None = None
         self._signature: tuple[int, int] | None = None
         #: The digests of the backups in its last sets.
@@ -47,8 +89,8 @@ class ContinuousWriter(DirectoryWriter):
     @property
     def unchanged(self) -> bool:
         try:
-            own, link = self._own, os.readlink(os.path.join(self._path, LATEST))
-            return own is not None and link == own.name and self._signature == _signature(own)
+            own = self._own
+            return own is not None and latest_set(self._path) == own.name and self._signature == _signature(own)
         except OSError:
             return False
 
@@ -59,6 +101,8 @@ class ContinuousWriter(DirectoryWriter):
     def prepare(self) -> list[Note]:
         self._sets = None  # they were listed without the lock
         self._kept = [] if self.unchanged else None
+        self._chains.newest = self._own.path if self._own and self._kept is not None else ""
+        self._chains.lacking.clear()
         return super().prepare() if self._kept is None else []
 
     def newest(self) -> BackupSet | None:
@@ -76,7 +120,7 @@ class ContinuousWriter(DirectoryWriter):
     def commit(self, stage: str, name: str, about: SetFile) -> None:
         self._signature = None  # after a failure, the next turn cleans up
         if self._kept is not None:
-            self._link(stage, {stream: about.streams[stream].digest for stream in self._kept})
+            self._link(stage, about, set(self._kept))
         super().commit(stage, name, about)
         self._remember(name, about)
 
@@ -91,14 +135,17 @@ class ContinuousWriter(DirectoryWriter):
         for old in sorted(self._digests)[:-_REMEMBERED]:
             del self._digests[old]
 
-    def _link(self, stage: str, digests: t.Mapping[str, str]) -> None:
-        """Add the backups that stay as they are. Moving them from a set that goes anyway costs least."""
+    def _link(self, stage: str, about: SetFile, kept: t.Container[str]) -> None:
+        """Add the backups and files that stay as they are. Moving them from a set that goes anyway costs least."""
         newest_set = t.cast("BackupSet", self._own)
         with replaced_set(self._path, t.cast("SetFile", newest_set.about), newest_set.name) as old:
             there = self._digests.get(os.path.basename(old), {})
-            for stream, digest in digests.items():
+            for stream, digest in ((name, one.digest) for name, one in about.streams.items() if one.digest):
                 previous, target = directory_of(newest_set.path, stream), directory_of(stage, stream)
-                if there.get(stream) == digest:
+                if stream not in kept:
+                    if target in self._chains.lacking:
+                        self._chains.complete(target, old and os.path.join(old, stream))
+                elif there.get(stream) == digest:
                     take_over(os.path.join(old, stream), previous, target)
                 else:
                     link_stream(previous, target)
@@ -147,7 +194,7 @@ def take_over(old: str, previous: str, target: str) -> None:
         if exists(source):
             with contextlib.suppress(OSError):
                 remove_path(os.path.join(target, note))
-                os.link(source, os.path.join(target, note), follow_symlinks=False)
+                link_file(source, os.path.join(target, note), SIDE_FILE)
 
 
 def _has_own_notes(old: str, new: str) -> bool:
@@ -156,9 +203,12 @@ def _has_own_notes(old: str, new: str) -> bool:
     for stream in os.listdir(old):
         for note in (CHECKED, DRILLED):
             source, target = os.path.join(old, stream, note), os.path.join(new, stream, note)
-            if not exists(source) or exists(target):
+            if not exists(source):
                 continue
             try:
+                # Without hard links, a result can be about damage that only this set's copy has.
+                if same_content(source, target):
+                    continue
                 if os.path.samefile(os.path.join(old, stream, MANIFEST), os.path.join(new, stream, MANIFEST)):
                     with contextlib.suppress(FileExistsError):
                         os.link(source, target, follow_symlinks=False)

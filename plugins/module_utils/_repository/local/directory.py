@@ -13,6 +13,7 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
+import re
 import typing as t
 
 from ..._base import directories
@@ -33,6 +34,8 @@ from ..._snapshot.increments.join import MOST_FILES
 from ..errors import PathError
 from .lock_file import LockFile
 
+_LATEST = "latest"
+SET_NAME = re.compile(r"[0-8]\d{7}T\d{6}Z")
 BACKUP_JSON = "backup.json"
 MANIFEST = "manifest.json"
 CHECKED = "checked.json"
@@ -68,7 +71,10 @@ def has_increments(path: str) -> bool:
 
 
 def normal_path(path: str) -> str:
-    """The absolute path without a trailing slash. Symbolic links are not resolved. Raises PathError."""
+    """The absolute path without a trailing slash. Symbolic links are not resolved. Raises PathError.
+
+    Where `latest` is missing, as on a share without symbolic links, the path has the name of the newest set instead.
+    """
     if not path.strip() or "\0" in path:
         raise PathError(f"path {path!r} is empty or contains a NUL character. Specify the backup directory.")
     if is_address(path):
@@ -76,7 +82,20 @@ def normal_path(path: str) -> str:
             f"path {path} is an object store URL, but a local directory is required. To download backups, use "
             "jetstream_backup_fetch."
         )
-    return os.path.abspath(path)
+    path = os.path.abspath(path)
+    account, found, below = f"{path}/".rpartition(f"/{_LATEST}/")
+    with contextlib.suppress(UnreadableError):  # using the path reports that
+        if found and not exists(f"{account}/{_LATEST}") and (name := latest_set(account)):
+            return os.path.normpath(os.path.join(account, name, below))
+    return path
+
+
+def latest_set(path: str) -> str:
+    """The set that `latest` stands for in an account's directory; empty if there is none. Raises UnreadableError."""
+    with contextlib.suppress(OSError):  # it is no link
+        return os.readlink(os.path.join(path, _LATEST))
+    there = set(names_in(path))
+    return max((name for name in there if f"{name}.json" in there and SET_NAME.fullmatch(name)), default="")
 
 
 def check_directory_path(path: str) -> None:
@@ -157,7 +176,6 @@ class Staging:
         self._private = private
         self._brief = brief
         self._name = os.path.basename(path)
-        self._lock_name = os.path.basename(_hidden(path, "lock"))
         self._lock: LockFile | None = None
         self._parent = -1
         self.stage = ""
@@ -168,7 +186,7 @@ class Staging:
             self._parent = open_directory(os.path.dirname(self.path))
             try:
                 like = status(self._name, within=self._parent)
-                self._lock = LockFile(self.path, self._lock_name, self._parent, brief=self._brief, like=like)
+                self._lock = LockFile(self.path, _hidden(self.path, "lock"), self._parent, brief=self._brief, like=like)
                 self._lock.take()
                 self._clear_debris()
                 # What is like the root directory belongs to root.

@@ -14,7 +14,17 @@ import os
 import typing as t
 
 from ..._base.directories import directory, link_file, remove_tree, require_same, sync_directories
-from ..._base.files import DATA, copy_file, is_temporary, make_directory, make_link, temporary_name, write_new
+from ..._base.files import (
+    DATA,
+    copy_file,
+    if_supported,
+    is_temporary,
+    make_directory,
+    make_link,
+    sync_names,
+    temporary_name,
+    write_new,
+)
 from ..._base.lookup import is_regular, require_readable
 from ..checks.backup import inspect
 from .directory import STREAM_FILES, os_errors
@@ -82,33 +92,38 @@ def publish_set(path: str, stage: str, name: str, about: SetFile) -> str:
     with os_errors(final), directory(path, follow=False) as account:
         with directory(stage, follow=False) as staged:
             sync_directories([entry.path for entry in os.scandir(stage)])
-            os.fsync(staged)
+            sync_names(staged)
         write_new(mark_of(name), b"", within=account)
-        os.fsync(account)
+        sync_names(account)
         os.rename(stage, name, dst_dir_fd=account)
         store(final, about, within=account)
         _point(account, name)
         os.unlink(mark_of(name), dir_fd=account)
-        os.fsync(account)
+        sync_names(account)
         require_same(path, account)
     return final
 
 
 def point_latest(path: str, name: str) -> None:
-    """Point the link `latest` to a set, in one step."""
+    """Point the link `latest` to a set, in one step. Without symbolic links, `latest_set` finds the set instead."""
     with os_errors(path), directory(path, follow=False) as account:
         _point(account, name)
 
 
 def _point(account: int, name: str) -> None:
     temporary = temporary_name(LATEST)
-    make_link(name, temporary, account)
+    with if_supported():
+        make_link(name, temporary, account)
     try:
         os.replace(temporary, LATEST, src_dir_fd=account, dst_dir_fd=account)
+    except FileNotFoundError:
+        # A link from another mount, or the file that stands for it here, would go on naming an old set.
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(LATEST, dir_fd=account)
     except OSError:
         os.unlink(temporary, dir_fd=account)
         raise
-    os.fsync(account)
+    sync_names(account)
 
 
 def remove_set(path: str, name: str) -> None:
@@ -122,10 +137,10 @@ def removing(path: str, name: str) -> t.Iterator[None]:
     """Remove a set at the end of the block. Its file goes first, so that a half removed set never looks finished."""
     with os_errors(os.path.join(path, name)), directory(path, follow=False) as account:
         write_new(mark_of(name), b"", within=account)
-        os.fsync(account)
+        sync_names(account)
         with contextlib.suppress(FileNotFoundError):
             os.unlink(set_path(name), dir_fd=account)
         yield
         remove_tree(name, account)
         os.unlink(mark_of(name), dir_fd=account)
-        os.fsync(account)
+        sync_names(account)

@@ -11,6 +11,7 @@ import os
 import stat
 import typing as t
 
+from ..._base.directories import link_file
 from ..._base.files import DATA, file_size, make_directory, write_new
 from ..._base.lookup import names_in
 from ..._snapshot.ranges import Ranges
@@ -123,9 +124,13 @@ class DirectoryBackups(PreviousBackups):
 
         with contextlib.suppress(FileExistsError):
             make_directory(stage)
-        manifest = describe(append_increment(backup.path, t.cast("Manifest", backup.manifest), increment, stage))
+        before = t.cast("Manifest", backup.manifest)
+        manifest = describe(append_increment(backup.path, before, increment, stage, self._share))
         write_new(os.path.join(stage, MANIFEST), manifest.dump())
         return manifest
+
+    def _share(self, source: str, target: str) -> None:
+        link_file(source, target, DATA)
 
 
 DIRECTORIES = DirectoryBackups()

@@ -136,7 +136,10 @@ class DirectoryRepository(Repository):
             make_directories(above)
         with os_errors(self.path), directory(above) as parent:
             lock = LockFile(
-                f"the continuous backup in {self.path}", f".{name}.natsops-archive", parent, like=status(self.path)
+                f"the continuous backup in {self.path}",
+                f"{above}/.{name}.natsops-archive",
+                parent,
+                like=status(self.path),
             )
             while True:
                 try:

@@ -5,7 +5,7 @@
 """Lists the sets of an account, and finds the one that the user means. Reads only.
 
 `<account>/<set>/` has a directory for each stream. `<account>/<set>.json` lists the streams, and exists only if the
-set is finished. `<account>/latest` is a link to the newest finished set.
+set is finished. `<account>/latest` is a link to the newest finished set, if the file system has links.
 """
 
 from __future__ import annotations
@@ -15,7 +15,6 @@ import dataclasses
 import datetime
 import functools
 import os
-import re
 import typing as t
 import zlib
 
@@ -27,14 +26,13 @@ from ..._base.lookup import entries, is_dir, is_link, names_in, require_readable
 from ..._base.times import format_time
 from .. import formats
 from ..errors import InvalidBackupError, NewerBackupError, PathError
-from .directory import check_directory_path, looks_like_backup
+from .directory import SET_NAME, check_directory_path, looks_like_backup
 from .set_file import STREAMS, Member, SetFile, load, parse, set_path
 
 #: The newest sets are read whole, until they have listed so many streams.
 READ_WHOLE = 500
 LATEST = "latest"
 MARK = "natsops-unfinished"
-_NAME = re.compile(r"[0-8]\d{7}T\d{6}Z")
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _FORMAT = "%Y%m%dT%H%M%SZ"
 
@@ -102,7 +100,7 @@ class BackupSet:
 def is_set_name(name: str) -> bool:
     """Whether a directory has the name of a set: a time that exists, with room for later ones."""
     try:
-        return bool(_NAME.fullmatch(name) and datetime.datetime.strptime(name, _FORMAT))
+        return bool(SET_NAME.fullmatch(name) and datetime.datetime.strptime(name, _FORMAT))
     except ValueError:
         return False
 

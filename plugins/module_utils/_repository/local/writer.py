@@ -12,9 +12,9 @@ from ..._base.directories import directory, remove_path
 from ..._base.files import make_directories
 from ..._base.lookup import is_link
 from ..._base.notes import Note
-from ..writer import SetWriter
+from ..writer import PreviousBackups, SetWriter
 from .damage import loss_warnings, move_latest_aside
-from .directory import os_errors
+from .directory import latest_set, os_errors
 from .new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
 from .previous import DIRECTORIES
 from .set_file import SetFile, store
@@ -25,7 +25,7 @@ from .stream_directory import directory_of
 class DirectoryWriter(SetWriter):
     """For the directory `path` of an account. Raises PathError if it cannot hold sets."""
 
-    previous = DIRECTORIES
+    previous: PreviousBackups = DIRECTORIES
 
     def __init__(self, path: str, *, check: bool) -> None:
         check_repository(path)
@@ -44,8 +44,7 @@ class DirectoryWriter(SetWriter):
         notes = move_latest_aside(self._path, check=False)
         sets = self.sets()
         whole = newest(sets)
-        link = os.path.join(self._path, LATEST)
-        if whole and (not is_link(link) or os.readlink(link) != whole.name):
+        if whole and not (is_link(os.path.join(self._path, LATEST)) and latest_set(self._path) == whole.name):
             point_latest(self._path, whole.name)
         unfinished = [
             Note(
