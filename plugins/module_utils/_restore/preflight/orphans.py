@@ -21,6 +21,7 @@ from ..._base.text import count, listing
 from ..._base.threads import in_thread
 from ..._repository.checks.backup import inspect
 from ..._repository.errors import RestoreError
+from ..._repository.local.directory import normal_path
 from ..._repository.local.sets import LATEST
 from ..._snapshot.states import of_backup
 from ..model import Orphan, RestoreOptions
@@ -51,7 +52,7 @@ def _backups_of(orphan: Orphan, directory: str) -> list[str]:
         return []
     parent, account = os.path.dirname(directory), account_directory_name(orphan.values["account"])
     directories = [directory] if orphan.own_account else []
-    directories += [os.path.join(parent, account), os.path.join(os.path.dirname(parent), account, LATEST)]
+    directories += [os.path.join(parent, account), normal_path(os.path.join(os.path.dirname(parent), account, LATEST))]
     return [os.path.join(one, orphan.stream) for one in dict.fromkeys(directories)]
 
 
