@@ -93,6 +93,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             **public,
             "warnings": list(dict.fromkeys(warnings)),
             "release": f"{paths['releases']}/{digest}",
+            "with_proxy": stage(script.encode()) if (script := plan.with_proxy()) else "",
             "archive": stage(archive, ".tar.gz"),
             "configuration": {f"{paths['config']}/{name}": stage(one.encode()) for name, one in plan.contents.items()},
             "given": {os.path.normpath(path): stage(content_of(one)) for path, one in own["files"].items()},

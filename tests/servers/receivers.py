@@ -25,6 +25,24 @@ class Webhook(http.server.BaseHTTPRequestHandler):
         """Tests print nothing."""
 
 
+class RefusingProxy(http.server.BaseHTTPRequestHandler):
+    """Answers every request with its own `status`, or else with that of its server."""
+
+    status = None
+
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.server.taken.append((self.path, self.headers.get("Proxy-Authorization")))
+        self.send_response(self.status or self.server.status)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    do_CONNECT = do_HEAD = do_POST = do_GET  # noqa: N815
+
+    def log_message(self, *_words):
+        """Tests print nothing."""
+
+
 class Mail(socketserver.StreamRequestHandler):
     """As much of SMTP as a client needs."""
 

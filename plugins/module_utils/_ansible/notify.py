@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import email.message
 import email.utils
+import functools
 import http.client
 import inspect
 import json
@@ -25,6 +26,7 @@ from ansible.module_utils import urls
 from .._base.files import REPORT, FileError, read_text, unreadable
 from .._base.notes import Note
 from .._base.pem import pem_path
+from .._base.proxies import proxy_fault, python_proxy, through
 from .._base.shapes import parse_json, too_new
 from .._base.times import with_both_names
 from .._base.tls import client_context, why_unverified, with_common_rules
@@ -89,9 +91,10 @@ async def notify(context: Context) -> Outcome:
             sentence = f"Nothing was sent: {report['outcome']} is not listed in outcomes."
             return Outcome(False, {"sent": [], "title": message.title}, sentence=sentence)
     ways: dict[str, t.Callable[[], list[Note]]] = {}
+    post = functools.partial(_post, params, message)
     if params["webhook"]:
         url = urllib.parse.urlsplit(params["webhook"])
-        ways[f"the webhook at {url.hostname}"] = lambda: _post(params, message)
+        ways[f"the webhook at {url.hostname}"] = post
     if params["mail_to"]:
         ways[f"the mail server {params['mail_server']}"] = lambda: _mail(params, message)
     sent, warnings = [], []
@@ -100,7 +103,10 @@ async def notify(context: Context) -> Outcome:
             try:
                 warnings += await asyncio.get_running_loop().run_in_executor(None, send)
             except (OSError, smtplib.SMTPException, http.client.HTTPException, urls.ConnectionError, ValueError) as exc:
-                text = f"Could not deliver the notification to {name}: {_why(exc, params['ca_cert'])}."
+                proxy = python_proxy(params["webhook"]) if send is post else ""
+                fault = proxy_fault(proxy, f"{exc} {exc!r}")
+                text = f"Could not deliver the notification to {name}: {fault or _why(exc, params['ca_cert'])}."
+                text += "" if fault else through(proxy)
                 warnings.append(Note("not_delivered", text, cause="send_failed"))
                 continue
         sent.append(name)

@@ -109,9 +109,15 @@ class CloudStore(Store):
 
     def limit_silence(self, seconds: float, key: str) -> t.ContextManager[None]:
         def probe() -> None:
-            self._request(key, obstore.head, self._clients.get()("usual"), self._key(key))
+            try:
+                self._request(key, obstore.head, self._clients.get()("once"), self._key(key))
+            except TransientError as exc:
+                # The library's retries outlast the watchdog, so only this attempt shows the cause.
+                watchdog.cause = exc.message
+                self._request(key, obstore.head, self._clients.get()("usual"), self._key(key))
 
-        return Watchdog(self.place, seconds, probe).watching()
+        watchdog = Watchdog(self.place, seconds, probe)
+        return watchdog.watching()
 
     def _do(
         self,

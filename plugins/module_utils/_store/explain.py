@@ -9,13 +9,15 @@ from __future__ import annotations
 import dataclasses
 import re
 
+from .._base.proxies import obstore_proxy, proxy_fault, through, tunnel_error
 from .._nats.errors import NatsError
 from .place import MissingObjectError, NotLockedError, Place, StoreError, TransientError, UnsupportedError
 
 _CODE = re.compile(r"<Code>([A-Za-z0-9]{1,60})</Code>")
 # A request to delete many objects succeeds, and has an error for each.
 _NOT_DELETED = re.compile(r"for key (\S+): .*\(code: AccessDenied\)")
-_STATUS = re.compile(r"status code: (\d{3})")
+_STATUS = re.compile(r"(?:status code: |^An error occurred \()(\d{3})")
+_URL = re.compile(r"performing [A-Z]+ (https?://\S+)")
 # The text after the name of the exception can have what a credential_process printed.
 _NOT_REFRESHED = re.compile(r"External AWS credential provider: (\w+)")
 _NOT_IMPLEMENTED = ("NotImplemented", "NotSupported", "501")
@@ -105,7 +107,8 @@ _LOGINS = {
     "az": "access_key to the storage account name and secret_key to its key, or use the environment variables "
     "AZURE_STORAGE_ACCOUNT_NAME and AZURE_STORAGE_ACCOUNT_KEY",
 }
-_NO_LOGIN = ("169.254.169.254", "Missing AccessKeyId", "No credentials", "Account must be specified")
+_METADATA = "169.254.169.254"
+_NO_LOGIN = (_METADATA, "Missing AccessKeyId", "No credentials", "Account must be specified")
 _BAD_LOGIN = (
     ("service account file", "credentials is not a service account key file"),
     ("pem file", "credentials is not a service account key file"),
@@ -163,8 +166,30 @@ def no_login(place: Place) -> StoreError:
     )
 
 
-def explained(exc: Exception, place: Place, key: str = "") -> StoreError:
-    """What the client library raised, as one of ours. The library's own text has many lines, and addresses in it."""
+def explained(exc: Exception, place: Place, key: str = "", proxy: str | None = None) -> StoreError:
+    """What the client library raised, as one of ours. The library's own text has many lines, and addresses in it.
+
+    `proxy`: that of a request by botocore. obstore names the URL, which can also be that of a token service.
+    """
+    text = str(exc)
+    if proxy is None:
+        proxy = obstore_proxy(url[1]) if (url := _URL.search(text)) else ""
+        text += f" {tunnel_error(url[1])}" if url and proxy and "TunnelUnsuccessful" in text else ""
+    error = _explained(exc, place, key)
+    if proxy and _METADATA in text:
+        more = f" To use the role of this machine, add {_METADATA} to no_proxy: the request went to the proxy {proxy}."
+        return StoreError(error.message + more, error=error.error)
+    # Only the store sends its own codes.
+    if not proxy or _CODE.search(text):
+        return error
+    if fault := proxy_fault(proxy, f"{text} {exc.__context__ or ''}"):
+        return TransientError(f"Cannot reach {place}: {fault}.", error="store_unreachable")
+    if isinstance(error, TransientError) or error.error == "store_denied":
+        return type(error)(error.message + through(proxy), error=error.error)
+    return error
+
+
+def _explained(exc: Exception, place: Place, key: str) -> StoreError:
     text = str(exc)
     code = _CODE.search(text)
     if code and code[1] in _CODES:

@@ -21,6 +21,7 @@ import ssl
 import typing as t
 
 from .._base.programs import run
+from .._base.proxies import proxy_address, python_proxy
 from .explain import explained, explained_code, no_login
 from .place import Login, MissingStoreLibraryError, Place, StoreError, certificate
 from .profiles import damaged_file, needs_boto3, no_profile, read_profile, static_keys
@@ -39,6 +40,8 @@ _SECONDS, _MOST_PRINTED = 60.0, 1 << 20
 _ARCHIVES = ("GLACIER", "DEEP_ARCHIVE")
 # The domains of the AWS partitions that obstore does not know, by the start of their regions' names.
 _DOMAINS = {"cn": "amazonaws.com.cn", "eusc": "amazonaws.eu"}
+# Statuses that a proxy sends. botocore gives them as the code of a response that has none.
+_GATEWAY = ("407", "502", "503", "504")
 _HOST_LABEL = re.compile(r"[a-z0-9][a-z0-9-]{1,61}[a-z0-9]")
 
 
@@ -175,6 +178,8 @@ class S3:
             # Its text can have what that program printed.
             answer = getattr(exc, "response", None) or {}
             reason = answer.get("Error", {}).get("Code") or type(exc).__name__
+            if reason == "ProxyConnectionError":  # on the way to a token service
+                raise explained(exc, self._place, proxy=proxy_address(vars(exc)["kwargs"]["proxy_url"])) from None
             profile = session.profile_name
             raise StoreError(
                 f"{self._place}: authentication with AWS profile {profile} failed ({reason}). For details, run this "
@@ -231,7 +236,9 @@ class S3:
         try:
             return getattr(client, work)(Bucket=self._place.bucket, **more)
         except ClientError as exc:
-            code = exc.response["Error"].get("Code", "")
+            code, proxy = exc.response["Error"].get("Code", ""), python_proxy(client.meta.endpoint_url)
+            if proxy and code in _GATEWAY:
+                raise explained(exc, self._place, proxy=proxy) from None
             if work == "put_object_retention" and code in ("MissingContentMD5", "InvalidRequest") and not _md5(b""):
                 raise StoreError(
                     f"{self._place}: the store rejected an object lock without an MD5 checksum ({code}), and this "
@@ -241,7 +248,7 @@ class S3:
                 ) from None
             raise explained_code(code, self._place, exc.operation_name) from None
         except BotoCoreError as exc:
-            raise explained(exc, self._place) from None
+            raise explained(exc, self._place, proxy=python_proxy(client.meta.endpoint_url)) from None
 
     def archived(self, prefix: str) -> t.Iterator[str]:
         """The objects below `prefix` that a lifecycle rule has moved into an archive. Only boto3 sees that."""

@@ -38,6 +38,8 @@ class Watchdog:
         #: Since when a response is awaited, and when the last probe was sent, on the monotonic clock.
         self._since: float | None = None
         self._probed = 0.0
+        #: The error of the last probe since the last response.
+        self.cause = ""
 
     @contextlib.contextmanager
     def watching(self) -> t.Iterator[None]:
@@ -56,9 +58,9 @@ class Watchdog:
             now = time.monotonic()
             since = self._since = self._since or now
             if now - since > self._silence:
+                cause = self.cause or "Check the object store and the network."
                 raise StoreError(
-                    f"{self._place} has not responded for {now - since:.0f} s. Check the object store and the network.",
-                    error="store_unreachable",
+                    f"{self._place} has not responded for {now - since:.0f} s. {cause}", error="store_unreachable"
                 )
             if now - max(since, self._probed) > self._silence / 3:
                 self._probed = now
@@ -73,10 +75,10 @@ class Watchdog:
                 result = request()
             except BaseException as exc:  # the caller gets it
                 if getattr(exc, "error", "") != "store_unreachable":
-                    self._since = None
+                    self._since, self.cause = None, ""
                 future.set_exception(exc)
             else:
-                self._since = None
+                self._since, self.cause = None, ""
                 future.set_result(result)
 
         # The process does not wait for a daemon at its end.

@@ -16,6 +16,12 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import read_text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.proxies import (
+    PROXY_VARIABLES,
+    proxy_address,
+    python_proxy,
+    through,
+)
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import backup, hooks, notifications
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
@@ -29,6 +35,10 @@ _DIRECTORIES = ("path", "config_path", "home")
 _TIMERS = ("backup", "assess", "verify", "drill")
 # Their old reports are deleted. No runbook reads them, unlike those of restores and repairs.
 _HOURLY = ("assess", "archive")
+
+
+def _exports(environment: Json) -> str:
+    return "".join(f"export {name}={shlex.quote(str(one))}\n" for name, one in environment.items())
 
 
 def for_instance(own: Json, options: Json) -> Json:
@@ -128,10 +138,32 @@ class Plan:
             "directories": directories,
             "files": [self._files[path] for path in sorted(self._files)],
             "server": "" if self._own["server_url"] else self.jobs.get("drill", {}).get("server_binary", ""),
+            "download_hint": through(python_proxy(self._own["server_url"] or "", self._proxy_variables)).strip(),
             "sharded": bool(self.jobs["backup"]["shard_hosts"]),
             "expiring": {name: self.jobs[name]["reports"] for name in _HOURLY if name in self.jobs},
             "notices": self.notices,
         }
+
+    def with_proxy(self) -> str:
+        """A script that runs a command with the jobs' proxy variables; empty without a proxy.
+
+        Ansible's keyword `environment` would show a password in its output, in the process list and in sudo's log.
+        """
+        own = self._proxy_variables
+        proxies = {proxy_address(one) for name, one in own.items() if one and name.lower() != "no_proxy"}
+        if not proxies:
+            return ""
+        # Each program prefers another spelling, so none may come from the login's environment.
+        unset = " ".join((*PROXY_VARIABLES, *map(str.upper, PROXY_VARIABLES)))
+        hint = f"This command ran with the proxy {' and '.join(sorted(proxies))} of backup_host_environment."
+        return (
+            f'#!/bin/sh\nunset {unset}\n{_exports(own)}"$@" && exit\n'
+            f'status=$?\necho {shlex.quote(hint)} >&2\nexit "$status"\n'
+        )
+
+    @property
+    def _proxy_variables(self) -> dict[str, str]:
+        return {name: str(one) for name, one in self._own["environment"].items() if name.lower() in PROXY_VARIABLES}
 
     def _add_job(self, runbook: str, *, has_server: bool) -> None:
         read, job = self._variables.read_by(runbook), self._variables.effective(runbook)
@@ -203,7 +235,7 @@ class Plan:
         files = sorted({*self._files, *map(os.path.normpath, self._own["files"])})
         self.contents |= {
             "inventory.yml": as_yaml({"all": {"hosts": {"localhost": host}, "vars": inventory}}),
-            "environment": "".join(f"export {name}={shlex.quote(str(one))}\n" for name, one in environment.items()),
+            "environment": _exports(environment),
             "notifications.json": json.dumps(inventory.get("jetstream_notifications") or {}),
             "requirements.txt": requirements,
             # The other instances must neither change nor remove these.

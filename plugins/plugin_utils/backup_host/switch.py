@@ -11,11 +11,11 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import fcntl
 import hashlib
 import json
 import os
 import pathlib
+import shlex
 import signal
 import stat
 import subprocess
@@ -31,11 +31,18 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.files impo
     read_text,
     write_new,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.locks import locked_directory
 
 from .payload import SOURCE, pack_alerts
 
 _RUNTIME_UNITS = pathlib.Path("/run/systemd/system")
 _BIND = 'while [ "$1" != -- ]; do mount --bind "$1" "$2"; shift 2; done; shift; exec "$@"'
+# Seconds for a backup, as TimeoutStartSec in its unit, and for any other command. A unit can take five minutes to stop.
+_BACKUP, _COMMAND = 23 * 3600, 900
+
+
+class BusyError(Exception):
+    """Another run did not end in time. The message says which, and what to do."""
 
 
 class TrialError(Exception):
@@ -67,6 +74,8 @@ class Request:
     service: str
     #: The arguments for the launcher that test the configuration. Empty if there is no installation to protect.
     trials: list[list[str]]
+    #: Seconds to wait for another run.
+    patience: str | int
 
     def staged(self, path: str) -> str:
         """Where the role has staged a file."""
@@ -74,7 +83,10 @@ class Request:
 
 
 def switch(request: Request) -> dict[str, t.Any]:
-    """Return the `changed` paths, and after a trial its tolerated error as `output`. Raises TrialError, OSError."""
+    """Return the `changed` paths, and after a trial its tolerated error as `output`.
+
+    Raises BusyError, TrialError and OSError.
+    """
     alerts = request.staged(request.paths["alerts"])
     write_new(alerts, pack_alerts(), mode=0o644)
     _run(sys.executable, "-ISc", "import runpy, sys; runpy.run_path(sys.argv[1])", alerts)
@@ -94,7 +106,8 @@ def switch(request: Request) -> dict[str, t.Any]:
     if _link(request.paths["venv"], request.venv):
         result["changed"].append(request.paths["venv"])
     if changed and _RUNTIME_UNITS.is_dir():
-        subprocess.run(["systemctl", "daemon-reload"], check=False)  # the role repeats it, and reports a failure
+        with contextlib.suppress(TrialError):  # the role repeats it, and reports a failure
+            _run("systemctl", "daemon-reload")
     return result
 
 
@@ -132,7 +145,7 @@ def _link(link: str, venv: str) -> bool:
         make_link(os.path.relpath(venv, os.path.dirname(link)), temporary.name, parent)
     if os.path.isdir(link) and not os.path.islink(link):
         # The environment of release 1.2.0. mv can also move a directory out of an image layer.
-        subprocess.run(["mv", link, f"{venv}.{os.getpid()}"], check=True)
+        subprocess.run(["mv", link, f"{venv}.{os.getpid()}"], check=True, timeout=_COMMAND)
     temporary.replace(link)
     return True
 
@@ -159,7 +172,7 @@ def _trial(request: Request, changed: t.Mapping[str, File]) -> str:
             return _run_as_unit(request, commands, mounts)
         pairs = [word for path, staged in mounts.items() for word in (staged, path)]
         prefix = ["unshare", "--mount", "sh", "-ec", _BIND, "sh", *pairs, "--"] if mounts else []
-        return "".join(_run(*prefix, "env", "-i", *command) for command in commands)
+        return "".join(_run(*prefix, "env", "-i", *command, seconds=_BACKUP) for command in commands)
 
 
 def _run_as_unit(request: Request, commands: list[list[str]], mounts: t.Mapping[str, str]) -> str:
@@ -178,15 +191,16 @@ def _run_as_unit(request: Request, commands: list[list[str]], mounts: t.Mapping[
         _install({str(unit): File("\n".join([*lines, ""]).encode(), 0o600, (0, 0))})
         _run("systemctl", "daemon-reload")
         _run("systemctl", "stop", unit.name)  # the trial of a killed run
-        while _run("systemctl", "show", "--value", "--property=ActiveState", backup).strip() == "activating":
-            time.sleep(1)
+        _wait_for(backup, int(request.patience))
         since = f"--since=@{time.time():.6f}"
-        started = subprocess.run(["systemctl", "start", unit.name], capture_output=True, text=True, check=False)
-        output = started.stderr
+        try:
+            output, failed = _run("systemctl", "start", unit.name, seconds=_BACKUP + _COMMAND), False
+        except TrialError as exc:
+            output, failed = str(exc), True
         with contextlib.suppress(TrialError):
             _run("journalctl", "--sync")
             output += _run("journalctl", "--all", "--quiet", "--output=cat", since, f"--unit={unit.name}")
-        if started.returncode:
+        if failed:
             raise TrialError(output)
         return output
     finally:
@@ -196,12 +210,28 @@ def _run_as_unit(request: Request, commands: list[list[str]], mounts: t.Mapping[
         unit.unlink(missing_ok=True)
 
 
+def _wait_for(backup: str, seconds: int) -> None:
+    end = time.monotonic() + seconds
+    while _run("systemctl", "show", "--value", "--property=ActiveState", backup).strip() == "activating":
+        if time.monotonic() >= end:
+            raise BusyError(
+                f"{backup} was still running after {seconds} s. Run this playbook again when it has ended, or stop "
+                f"it first with systemctl stop {backup}."
+            )
+        time.sleep(1)
+
+
 def _quoted(word: str) -> str:
     return json.dumps(word, ensure_ascii=False).replace("%", "%%")
 
 
-def _run(*command: str) -> str:
-    done = subprocess.run(command, input=b"", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+def _run(*command: str, seconds: float = _COMMAND) -> str:
+    try:
+        done = subprocess.run(
+            command, input=b"", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False, timeout=seconds
+        )
+    except subprocess.TimeoutExpired:
+        raise TrialError(f"The command {shlex.join(command)} timed out after {seconds:g} s.") from None
     output = done.stdout.decode(errors="replace")
     if done.returncode:
         raise TrialError(output)
@@ -213,11 +243,17 @@ def main() -> None:
     request = Request(**json.loads(sys.stdin.read()))
     for number in (signal.SIGHUP, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
-    with closing(open_directory(request.paths["staging"])) as staging:
-        # If the controller is lost, its next run must not restage the files during this trial.
-        fcntl.flock(staging, fcntl.LOCK_EX)
+    staging = request.paths["staging"]
+    # If the controller is lost, its next run must not restage the files during this trial.
+    with locked_directory(staging, int(request.patience)) as locked:
+        busy = (
+            f"Another run of this role has locked {staging} for {request.patience} s. Find its process with lslocks, "
+            "wait for it or stop it, then run this playbook again."
+        )
         try:
-            result = switch(request)
+            result = switch(request) if locked else {"changed": [], "timeout": busy}
+        except BusyError as exc:
+            result = {"changed": [], "timeout": str(exc)}
         except TrialError as exc:
             result = {"changed": [], "failed": True, "output": _last_error(str(exc)) or str(exc)}
     json.dump(result, sys.stdout)

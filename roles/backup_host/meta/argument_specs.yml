@@ -69,7 +69,7 @@ argument_specs:
       backup_host_environment:
         description: >-
           Environment variables for the jobs, such as C(NATS_URL) or C(AWS_PROFILE). They are stored in a file with mode
-          0600.
+          0600. C(https_proxy), C(http_proxy) and C(no_proxy) also apply to pip and to the download of nats-server.
         type: raw
         default: {}
       backup_host_requirements:

@@ -5,14 +5,33 @@
 - name: Create the service user and its directories
   ansible.builtin.import_tasks: user.yml
 
+# The lock waits for the trial of a run whose controller was lost.
+- name: Create an empty staging directory
+  ansible.builtin.shell: >-
+    install -d -m 700 {{ __backup_host_staging }} &&
+    flock --timeout {{ __backup_host_patience }} --conflict-exit-code 75 {{ __backup_host_staging }} find {{ __backup_host_staging }} -mindepth 1 -delete
+  register: __backup_host_emptied
+  changed_when: false
+  failed_when: __backup_host_emptied.rc not in [0, 75]
+  when: not ansible_check_mode
+
+- name: Fail if another run keeps the staging directory
+  ansible.builtin.fail:
+    msg: >-
+      Another run of this role has locked {{ __backup_host_paths.staging }} for {{ __backup_host_patience }} s. The installed
+      jobs are unchanged. Find its process with lslocks, wait for it or stop it, then run this playbook again.
+  when: __backup_host_emptied.rc | default(0) == 75
+
 - name: Stage, test and install the new files
   block:
-    # The lock waits for the trial of a run whose controller was lost.
-    - name: Create an empty staging directory
-      ansible.builtin.shell: >-
-        install -d -m 700 {{ __backup_host_staging }} && flock {{ __backup_host_staging }} find {{ __backup_host_staging }} -mindepth 1 -delete
+    - name: Stage the proxy settings for the downloads
+      ansible.builtin.copy:
+        src: "{{ __backup_host_checked.with_proxy }}"
+        dest: "{{ __backup_host_with_proxy }}"
+        mode: "0700"
+      diff: false
       changed_when: false
-      when: not ansible_check_mode
+      when: __backup_host_with_proxy is truthy and not ansible_check_mode
 
     - name: Download nats-server
       ansible.builtin.include_tasks: server.yml
@@ -34,6 +53,11 @@
         state: absent
       diff: false
       changed_when: false
+
+- name: Fail if the test could not start
+  ansible.builtin.fail:
+    msg: The new configuration was not installed. {{ __backup_host_switched.timeout }}
+  when: __backup_host_switched.timeout is defined
 
 - name: Fail if the test failed
   ansible.builtin.fail:

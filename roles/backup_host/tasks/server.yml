@@ -27,12 +27,23 @@
           loop_control:
             label: "{{ item.path }}"
 
+        - name: Stage a Python that uses the proxy
+          ansible.builtin.copy:
+            content: |
+              #!/bin/sh
+              exec {{ __backup_host_with_proxy }} {{ __backup_host_python.stdout_lines.0 | quote }} "$@"
+            dest: "{{ __backup_host_with_proxy }}-python"
+            mode: "0700"
+          when: __backup_host_with_proxy is truthy
+
         - name: Download nats-server and verify its checksum
           ansible.builtin.get_url:
             url: "{{ backup_host_server_url }}"
             checksum: "{{ backup_host_server_checksum }}"
             dest: "{{ __backup_host_download }}/nats-server{{ __backup_host_suffix }}"
             mode: "0600"
+          vars:
+            ansible_python_interpreter: "{{ __backup_host_with_proxy ~ '-python' if __backup_host_with_proxy else __backup_host_checked.interpreter }}"
           register: __backup_host_downloaded
           # The URL may have a login or a token.
           no_log: true
@@ -43,6 +54,7 @@
             msg: >-
               The download failed. Check backup_host_server_url and backup_host_server_checksum.
               {{ [__backup_host_downloaded.msg, __backup_host_downloaded.response | default('')] | join(' ') | regex_replace('[^ ]*[@?][^ ]*', 'HIDDEN') }}
+              {{ __backup_host_checked.download_hint }}
           when: __backup_host_downloaded.msg is not match('OK |file already exists')
 
         - name: Unpack the archive

@@ -19,6 +19,7 @@
       keys: >-
         {{ __backup_host_plan.given | reject('in', __backup_host_credentials) | list
            + __backup_host_plan.files | selectattr('is_key') | map(attribute='duplicate') | list }}
+      patience: "{{ __backup_host_patience }}"
       service: "{{ __backup_host_unit_path }}/{{ __backup_host_service }}"
       # Check mode finds most mistakes without writing to the repository, the reports or the metrics.
       trials: >-

@@ -8,9 +8,13 @@ __backup_host_has_user: "{{ __backup_host_id.rc == 0 or not ansible_check_mode }
 __backup_host_owner: "{{ backup_host_user if __backup_host_has_user else 'root' }}"
 __backup_host_group: "{{ __backup_host_account.group | default(0) }}"
 __backup_host_python_packages: {Debian: python3-venv, RedHat: python3.12, Suse: python311}
+__backup_host_with_proxy: "{{ __backup_host_staging ~ 'with-proxy' if __backup_host_checked.with_proxy else '' }}"
 __backup_host_pip_install: >-
-  {{ __backup_host_plan.venv }}/bin/python -Im pip install --disable-pip-version-check --no-input --no-cache-dir
+  {{ __backup_host_with_proxy }} {{ __backup_host_plan.venv }}/bin/python -Im pip install --disable-pip-version-check --no-input --no-cache-dir
   --requirement {{ __backup_host_staging ~ (__backup_host_paths.config ~ '/requirements.txt') | hash('sha256') }}
+
+# Seconds to wait for another run of this role, or for a running backup.
+__backup_host_patience: 3600
 
 # A staged file is named by the SHA-256 of its destination. Check mode compares with the destination instead.
 __backup_host_staging: "{{ __backup_host_paths.staging }}/"

@@ -4,6 +4,7 @@
 """What the role backup_host derives from a configuration, and when its units notify."""
 
 import base64
+import fcntl
 import io
 import json
 import os
@@ -21,6 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host impo
     notified,
     payload,
     stopped,
+    switch,
 )
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.pitfalls import pitfalls
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import notifications
@@ -190,3 +192,20 @@ def test_instances_share_no_location(shared):
     instances.check_separate(instance("eu", **own), others)
     with pytest.raises(InputError, match=f"Set jetstream_{next(iter(shared))} "):
         instances.check_separate(instance("eu", **own | shared), others)
+
+
+def test_the_switch_gives_up_on_a_locked_staging_directory(tmp_path, monkeypatch, capsys):
+    lists = {name: [] for name in ("files", "units", "keys", "trials")}
+    request = {"paths": {"staging": str(tmp_path)}, "venv": "", "service": "", "patience": "0", **lists}
+    monkeypatch.setattr(sys, "stdin", io.StringIO(json.dumps(request)))
+    monkeypatch.setattr(switch.signal, "signal", lambda *_args: None)
+    other = os.open(tmp_path, os.O_RDONLY)
+    fcntl.flock(other, fcntl.LOCK_EX)
+    switch.main()
+    os.close(other)
+    assert str(tmp_path) in json.loads(capsys.readouterr().out)["timeout"]
+
+
+def test_a_command_of_the_switch_times_out():
+    with pytest.raises(switch.TrialError, match="sleep 3600 timed out"):
+        switch._run("sleep", "3600", seconds=0.1)
