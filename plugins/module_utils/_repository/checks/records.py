@@ -53,22 +53,15 @@ def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any], *, damage
     # One set can lose its link to a file that is intact in the others.
     files = backup.manifest.files if backup.manifest else ()
     names = [damaged_file(backup, files).name] if damage and files else [one.name for one in files]
-    for path, place in _sharing(backup.path, copies=damage):
+    for path, place in _sharing(backup.path, names, damage=damage):
         with contextlib.suppress(OSError):
-            if _share(path, backup.path, names, copies=damage) and not _newer(os.path.join(path, name)):
+            if not _newer(os.path.join(path, name)):
                 replace_file(os.path.join(path, name), content, same=place)
     try:
         later = _extended(backup) if damage else None
     except OSError as exc:
         return why(exc)
     return write_note(later, name, {**note, "identity": identity(later)}) if later else ""
-
-
-def _share(one: str, other: str, names: t.Sequence[str], *, copies: bool) -> bool:
-    """Whether two directories have the same files. Damage holds for their `copies` too, a passed check does not."""
-    if copies:
-        return all(same_content(os.path.join(one, name), os.path.join(other, name)) for name in names)
-    return _inodes(one, names) == _inodes(other, names)
 
 
 def _inodes(path: str, names: t.Iterable[str]) -> tuple[tuple[int, int] | None, ...]:
@@ -130,16 +123,17 @@ def _newer(path: str) -> str:
         return ""
 
 
-def _sharing(path: str, *, copies: bool) -> t.Iterator[tuple[str, tuple[int, int]]]:
-    """The directories of the same backup in other sets, each with its device and inode.
+def _sharing(path: str, names: t.Sequence[str], *, damage: bool) -> t.Iterator[tuple[str, tuple[int, int]]]:
+    """The directories in other sets with the same manifest and files `names`, each with its device and inode.
 
-    Without this, damage found in an older set would stay unknown to the newest one. `copies`: as in `_share`.
+    Without this, damage found in an older set would stay unknown to the newest one.
+    Where sets have copies instead of hard links, `damage` holds for those with the same bytes. A passed check does not.
     """
     own_set, stream = os.path.split(os.path.abspath(path))
     account = os.path.dirname(own_set)
     with contextlib.suppress(OSError):
-        manifest = os.lstat(os.path.join(path, MANIFEST))
-        if (manifest.st_nlink < 2 and not copies) or not is_set_name(os.path.basename(own_set)):
+        is_linked, files = os.lstat(os.path.join(path, MANIFEST)).st_nlink > 1, (MANIFEST, *names)
+        if not (is_linked or damage) or not is_set_name(os.path.basename(own_set)):
             return
         for name in os.listdir(account):
             other = os.path.join(account, name, stream)
@@ -147,7 +141,11 @@ def _sharing(path: str, *, copies: bool) -> t.Iterator[tuple[str, tuple[int, int
                 continue
             with contextlib.suppress(OSError):
                 place = os.lstat(other)
-                if _share(path, other, [MANIFEST], copies=copies):
+                if is_linked:
+                    same = _inodes(path, files) == _inodes(other, files)
+                else:
+                    same = all(same_content(os.path.join(path, one), os.path.join(other, one)) for one in files)
+                if same:
                     yield other, (place.st_dev, place.st_ino)
 
 
