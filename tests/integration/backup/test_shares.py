@@ -9,6 +9,7 @@ import errno
 import json
 import os
 import shutil
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -236,3 +237,15 @@ def test_a_prune_waits_for_the_first_interval_of_a_continuous_backup(server, pat
     monkeypatch.setattr(writer, "publish_set", published)
     with ThreadPoolExecutor(1) as pool:
         follow(server, path, monkeypatch, 1, lambda _number: prunes[0].result())
+
+
+def test_an_overdue_interval_leaves_a_waiting_run_time_for_an_attempt(server, path, monkeypatch):
+    pause, ends, gaps = Follow._pause, [], []
+
+    async def noted(run, until):
+        gaps.append(until - ends[-1])
+        await pause(run, until)
+
+    monkeypatch.setattr(Follow, "_pause", noted)
+    follow(server, path, monkeypatch, 2, lambda _number: ends.append(time.monotonic()))
+    assert min(gaps) > lock_file.POLL

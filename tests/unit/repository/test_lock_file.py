@@ -95,12 +95,15 @@ def test_the_text_of_a_killed_run_is_not_that_of_the_next_owner(path, file, step
             assert not steps
 
 
-def test_smb_denies_access_to_a_locked_file(path, file, steps, monkeypatch):
+def test_smb_denies_access_to_a_locked_file(path, file, steps):
     file.touch()
-    refuse(monkeypatch, fcntl, "flock", errno.EACCES)
-    refuse(monkeypatch, os, "pread", errno.EACCES)
-    assert "Another run" in refusal(path)
-    assert not steps
+    with pytest.MonkeyPatch.context() as held:
+        for module, name in ((fcntl, "flock"), (os, "pread"), (os, "read")):
+            refuse(held, module, name, errno.EACCES)
+        assert "Another run" in refusal(path)
+        steps += [time.time] * 5 + [held.undo]
+        with Staging(path):
+            assert not steps
 
 
 @pytest.mark.parametrize("number", [errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP, errno.EINVAL])
