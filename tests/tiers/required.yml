@@ -140,6 +140,13 @@ ci:
   - integration/conditions/test_jobs.py::test_drawn_cases[20]
   - integration/conditions/test_traffic.py::test_a_new_consumer_that_the_snapshot_omits_keeps_its_messages
   - integration/conditions/test_traffic.py::test_a_salvage_does_not_capture_its_own_advisories
+  # Company hosts, and filters against Go.
+  - integration/backup/test_shares.py::test_the_life_of_a_repository[EOPNOTSUPP]
+  - integration/backup/test_shares.py::test_a_prune_waits_for_the_first_interval_of_a_continuous_backup
+  - integration/backup/test_fips.py::test_an_aged_bucket_is_backed_up_verified_and_restored[2.15.4-directory]
+  - integration/backup/test_jetstream_backup_merge.py::test_a_backup_of_the_cli[2.15.4-V2-V1]
+  - integration/reading/test_filtered_restores.py::test_without_the_library_only_unicode_classes_are_refused
+  - integration/reading/test_payload_patterns.py::test_random_patterns
   # Clusters and sites.
   - integration/findings/test_stalled_sourcing.py
   - integration/cluster/test_stale_survivor.py
@@ -227,5 +234,7 @@ full:
   # Many intervals, or much data.
   - unit/repository/test_journal.py::test_failures_other_writers_and_prunes
   - unit/repository/test_journal.py::test_the_memory_of_a_restore_is_bounded
+  # The libraries retry for seconds.
+  - unit/store/test_proxies.py
   # It compiles with numba many times.
   - unit/archive/test_compiled.py

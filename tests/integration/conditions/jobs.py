@@ -15,6 +15,7 @@ import contextlib
 import re
 import shutil
 import time
+import traceback
 import types
 
 from integration.conditions.draws import draw, servers_of
@@ -22,6 +23,7 @@ from integration.conditions.scene import Scene
 from integration.restore import quotas
 from servers import Options, Server, oracle
 from servers.ansible import run_module
+from tools.checkout import CACHE
 
 #: What the CLI prints for a cause, and what our error must have then.
 CAUSES = {
@@ -183,9 +185,13 @@ def play(case, folder):
         with contextlib.closing(jobs.cli):
             try:
                 _run(jobs)
-            except Exception as exc:
-                raise AssertionError("\n".join([*jobs.findings, f"aborted: {exc!r}"])) from exc
-    assert not jobs.findings, "\n".join(jobs.findings)
+            except Exception:
+                jobs.findings.append(f"aborted: {traceback.format_exc(limit=-2, chain=False)}")
+        if jobs.findings:
+            log = CACHE / "conditions" / f"{folder.name}.log"
+            log.parent.mkdir(parents=True, exist_ok=True)
+            log.write_text(endpoint.log(), encoding="utf-8")
+            raise AssertionError("\n".join([*jobs.findings, f"Server logs: {log}"]))
     return f"rightly refused: {', '.join(jobs.refusals)}" if jobs.refusals else "succeeded"
 
 
