@@ -37,7 +37,7 @@ def update_private_file(path: str, chunks: t.Iterable[Chunk], *, check: bool) ->
                 return os.pread(old, size, offset)
 
         # Nothing is written before the first difference, so a rerun needs no space.
-        if old >= 0 and stat.S_IMODE(os.fstat(old).st_mode) == _MODE:
+        if old >= 0 and (stat.S_IMODE(os.fstat(old).st_mode) == _MODE or (not check and _has_fixed_mode(old))):
             for chunk in rest:
                 if read(len(chunk), equal) != bytes(chunk):
                     rest = itertools.chain((chunk,), rest)
@@ -58,3 +58,11 @@ def update_private_file(path: str, chunks: t.Iterable[Chunk], *, check: bool) ->
                 if len(chunk) >= _COPY:
                     begin_sync(descriptor)
     return True
+
+
+def _has_fixed_mode(descriptor: int) -> bool:
+    """Whether even its owner cannot make a file private, as on a share whose mount options set all modes."""
+    with contextlib.suppress(OSError):
+        os.fchmod(descriptor, _MODE)
+    found = os.fstat(descriptor)
+    return stat.S_IMODE(found.st_mode) != _MODE and found.st_uid == os.geteuid()

@@ -16,6 +16,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import account_archive
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared import inventory
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.continuous.follow import Follow
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.private_file import update_private_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import lock_file, writer
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import DirectoryRetention
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
@@ -249,3 +250,10 @@ def test_an_overdue_interval_leaves_a_waiting_run_time_for_an_attempt(server, pa
     monkeypatch.setattr(Follow, "_pause", noted)
     follow(server, path, monkeypatch, 2, lambda _number: ends.append(time.monotonic()))
     assert min(gaps) > lock_file.POLL
+
+
+@pytest.mark.usefixtures("share")
+def test_an_export_with_a_fixed_mode_is_unchanged(tmp_path):
+    (file := tmp_path / "export").write_bytes(b"old")
+    file.chmod(0o755)
+    assert [update_private_file(str(file), [content], check=False) for content in (b"old", b"new")] == [False, True]

@@ -389,6 +389,15 @@ def test_whole_is_counted_copy_by_copy(replicas: list[Replica], leader: str, pen
     assert state.whole == (not pending and not excused)
 
 
+def test_an_ephemeral_consumer_without_a_leader_is_not_waited_for() -> None:
+    members = ("n1", "n3", "n4")
+    led, leaderless = (make.group(3, *members, alive=frozenset(members), leads=one) for one in (True, False))
+    stream = make.stream("S", led, leaderless, leaderless)
+    durable, other = stream.consumers
+    stream = dataclasses.replace(stream, consumers=(durable, dataclasses.replace(other, durable=False)))
+    assert list(wait.progress(make.picture(members, frozenset(members), (stream,)), N2, {}).pending) == ["APP > S > c0"]
+
+
 def test_a_leader_that_runs_ahead_does_not_move_the_mark() -> None:
     targets: dict[str, int] = {}
 

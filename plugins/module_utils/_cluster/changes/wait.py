@@ -77,7 +77,9 @@ def progress(picture: Picture, peer: str, targets: Targets) -> Progress:
     excused: dict[str, str] = {}
     whole = 0
     for stream in picture.streams:
-        items: list[Stream | Consumer] = [stream, *stream.consumers]
+        items: list[Stream | Consumer] = [stream]
+        # The client of an ephemeral consumer replaces one that does not respond, so it may never get a leader.
+        items += [one for one in stream.consumers if one.durable or one.group.leader]
         for item in items:
             if item.group.wanted < 2 and len(item.group.replicas) < 2 and peer not in item.group.peers:
                 continue
