@@ -32,6 +32,8 @@ _OURS = re.compile(r"latest|(?:backup|manifest|checked|drill)\.json|stream\.(?:t
 
 # Only encoded names contain this.
 _ENCODED = re.compile(r"%(?:[0-9A-F]{2}|~[0-9a-f]{32}$)")
+#: An NKey's ID after the letter for its role: an Ed25519 public key, or the hash of an ML-DSA-44, -65 or -87 key.
+KEY_ID = "(?:[A-Z2-7]{55}|PQ2[A-Z2-7]{56}|PQ3[A-Z2-7]{81}|PQ5[A-Z2-7]{107})"
 # In bytes. Hidden directories are named after the account's directory and have longer names.
 _LONGEST_ACCOUNT = 220
 _KEPT = 180
@@ -100,8 +102,8 @@ def child(parent: str, name: object, *, ours: bool = False) -> str:
 
 
 def is_account_id(account: str) -> bool:
-    """Whether it is an account's public key, which identifies the account in operator mode."""
-    return re.fullmatch("A[A-Z2-7]{55}", account) is not None
+    """Whether it is the ID of an account's key, which identifies the account in operator mode."""
+    return re.fullmatch(f"A{KEY_ID}", account) is not None
 
 
 def account_directory_name(account: str) -> str:

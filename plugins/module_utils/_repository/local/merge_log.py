@@ -27,6 +27,7 @@ import typing as t
 
 from ..._base import shapes as s
 from ..._base.files import FileError
+from ..._base.paths import KEY_ID
 from ..._snapshot.ranges import Ranges
 from ..._snapshot.states import State
 from ..._store.place import ignoring
@@ -45,7 +46,7 @@ NAME = re.compile(r"([0-9a-f]{32})(-[0-9a-f]{32})?\.json")
 _KEPT = 100
 # An outage of the store is raised, because the log can be the only evidence of a partial restore.
 _unless_refused = ignoring("store_denied", "store_archived", "backup_invalid")
-_SERVER_ID = re.compile("N[A-Z2-7]{55}")
+_SERVER_ID = re.compile(f"N{KEY_ID}")
 _RANGES = ("returned", "redelivered")
 _RECORD = s.record(
     {
