@@ -47,6 +47,8 @@ class Options:
         login, as the Helm chart; a user sys only if `extra` has one), or jwt
         (operator mode: the same users and accounts, with credentials files).
     nkey: adds a user `app-nkey` of APP that has an nkey (with auth=password).
+    algorithm: with auth=jwt, the post-quantum algorithm of the operator and the accounts. A signing key of the operator
+        then signs the accounts.
     tls: "server", or "mutual" for client certificates; tls_first: TLS before the INFO line.
     encryption: cipher of the store ("chacha" or "aes"). Sizes are bytes.
     accounts: laid over the accounts' configuration, deep, such as `{"APP": {"jetstream": {"max_file": 1000000}}}`
@@ -59,6 +61,7 @@ class Options:
     version: str = DEFAULT_SERVER
     auth: Literal["password", "token", "none", "jwt"] = "password"
     nkey: bool = False
+    algorithm: str = ""
     users: tuple[User, ...] = ()
     accounts: dict[str, Any] = field(default_factory=dict)
     tls: Literal["server", "mutual"] | None = None
@@ -231,17 +234,19 @@ class Setup:
 
     def _jwt(self) -> dict[str, Any]:
         options = self.options
-        operator = self.operator = credentials.make_key("operator")
+        operator = credentials.make_key("operator", options.algorithm)
+        signer = self.operator = credentials.make_key("operator", options.algorithm) if options.algorithm else operator
         users = (*STANDARD_USERS, *options.users)
-        keys = {name: credentials.make_key("account") for name in dict.fromkeys(user.account for user in users)}
+        names = dict.fromkeys(user.account for user in users)
+        keys = {name: credentials.make_key("account", options.algorithm) for name in names}
         self.account_keys, preload = keys, {}
         for name, key in keys.items():
             unlimited = dict.fromkeys(("subs", "data", "payload", "imports", "exports", "conn", "leaf"), -1)
             limits: dict[str, Any] = {**unlimited, "wildcards": True}
             if options.jetstream and name not in ("SYS", "NOJS"):
                 limits |= dict.fromkeys(("mem_storage", "disk_storage", "streams", "consumer"), -1)
-            claims = merge({"type": "account", "limits": limits}, options.accounts.get(name, {}))
-            preload[key.public] = credentials.encode_jwt(operator, key.public, name, claims)
+            claims = merge({"type": "account", "limits": limits, **key.own_claims}, options.accounts.get(name, {}))
+            preload[key.public] = credentials.encode_jwt(signer, key.public, name, claims)
         for user in users:
             key = credentials.make_key("user")
             claims = {"type": "user", "subs": -1, "data": -1, "payload": -1}
@@ -252,7 +257,8 @@ class Setup:
             jwt = credentials.encode_jwt(keys[user.account], key.public, user.name, claims, **times)
             creds = credentials.write_creds(self.folder / f"{user.name}.creds", jwt, key.seed)
             self._identities[user.name] = Identity(credentials=creds)
-        claims = {"type": "operator", "system_account": keys["SYS"].public}
+        claims = {"type": "operator", "system_account": keys["SYS"].public, **operator.own_claims}
+        claims |= {"signing_keys": [signer.full]} if options.algorithm else {}
         return {
             "operator": credentials.encode_jwt(operator, operator.public, "test operator", claims),
             "system_account": keys["SYS"].public,

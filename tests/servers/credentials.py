@@ -9,6 +9,7 @@ The imports of `cryptography` and `nkeys` are made where they are needed: a serv
 from __future__ import annotations
 
 import base64
+import binascii
 import datetime
 import hashlib
 import ipaddress
@@ -20,6 +21,8 @@ from pathlib import Path
 from typing import Any
 
 _PREFIX = {"operator": "PREFIX_BYTE_OPERATOR", "account": "PREFIX_BYTE_ACCOUNT", "user": "PREFIX_BYTE_USER"}
+#: The post-quantum algorithms: the fourth character of their keys, and the hash of their IDs.
+ML_DSA = {"ML-DSA-44": ("2", "sha256"), "ML-DSA-65": ("3", "sha384"), "ML-DSA-87": ("5", "sha512")}
 
 
 @dataclass(frozen=True)
@@ -105,22 +108,49 @@ def make_tls(folder: Path) -> TlsFiles:
 
 @dataclass(frozen=True)
 class Key:
-    """An nkey: the public key as text and the seed."""
+    """An nkey: the public key as text and the seed. Of a post-quantum key, `public` is the ID and `full` the key."""
 
     public: str
     seed: str
+    algorithm: str = "ed25519-nkey"
+    full: str = ""
+    private: Any = None
+
+    @property
+    def own_claims(self) -> dict[str, str]:
+        """What a JWT about this key needs beside its subject."""
+        return {"public_key": self.full} if self.full else {}
 
     def sign(self, data: bytes) -> bytes:
         """Return the signature of `data`."""
         import nkeys
 
-        return bytes(nkeys.from_seed(bytearray(self.seed.encode())).sign(data))
+        return bytes((self.private or nkeys.from_seed(bytearray(self.seed.encode()))).sign(data))
 
 
-def make_key(kind: str) -> Key:
-    """Make a new key of `kind`: operator, account or user."""
+def _post_quantum_key(kind: str, algorithm: str) -> Key:
+    from cryptography.hazmat.primitives.asymmetric import mldsa
+
+    def header(text: str) -> bytes:
+        return base64.b32decode(text.ljust(8, "A"))[: 4 if text[0] == "S" else 3]
+
+    def encoded(data: bytes) -> str:
+        return base64.b32encode(data + binascii.crc_hqx(data, 0).to_bytes(2, "little")).decode().rstrip("=")
+
+    (letter, digest), entropy = ML_DSA[algorithm], os.urandom(32)
+    private = getattr(mldsa, f"{algorithm.replace('-', '')}PrivateKey").from_seed_bytes(entropy)
+    start = f"{kind[0].upper()}PQ{letter}"
+    full = header(start) + private.public_key().public_bytes_raw()
+    identity = header(f"{start}Q") + hashlib.new(digest, full).digest()
+    return Key(encoded(identity), encoded(header(f"S{start}") + entropy), algorithm, encoded(full), private)
+
+
+def make_key(kind: str, algorithm: str = "") -> Key:
+    """Make a new key of `kind`: operator, account or user. `algorithm`: one of ML_DSA, instead of Ed25519."""
     import nkeys
 
+    if algorithm:
+        return _post_quantum_key(kind, algorithm)
     seed = bytes(nkeys.encode_seed(os.urandom(32), getattr(nkeys, _PREFIX[kind])))
     return Key(nkeys.from_seed(bytearray(seed)).public_key.decode(), seed.decode())
 
@@ -140,7 +170,7 @@ def encode_jwt(issuer: Key, subject: str, name: str, claims: dict[str, Any], **t
     }
     digest = hashlib.new("sha512_256", _json(body)).digest()
     body["jti"] = base64.b32encode(digest).decode().rstrip("=")
-    signed = f"{_b64({'typ': 'JWT', 'alg': 'ed25519-nkey'})}.{_b64(body)}"
+    signed = f"{_b64({'typ': 'JWT', 'alg': issuer.algorithm})}.{_b64(body)}"
     return f"{signed}.{_strip(issuer.sign(signed.encode()))}"
 
 

@@ -30,7 +30,7 @@ class Tenant:
     name: str
     key: credentials.Key
     limits: dict
-    signing_key: credentials.Key = field(default_factory=lambda: credentials.make_key("account"))
+    signing_key: credentials.Key
     revocations: dict = field(default_factory=dict)
     #: Further claims of the account, such as its exports.
     claims: dict = field(default_factory=dict)
@@ -54,7 +54,8 @@ class Deployment:
         self._clock = itertools.count(int(time.time()) - 10_000)
         self._users = {}
         keys = servers.setup.account_keys
-        self.system = Tenant("SYS", keys["SYS"], LIMITS, client=servers.setup.identity("sys").credentials)
+        client = servers.setup.identity("sys").credentials
+        self.system = Tenant("SYS", keys["SYS"], LIMITS, self._key(), client=client)
         preload = {**dict.fromkeys(one.public for one in keys.values()), self.system.id: self.sign(self.system)}
         for node in self.nodes:
             resolver = {"type": "full", "dir": str(node.root / "resolver"), "allow_delete": True, "interval": "1h"}
@@ -64,8 +65,9 @@ class Deployment:
         servers.start()
 
     def sign(self, tenant, issuer=None, **times):
-        claims = {"type": "account", "limits": tenant.limits, "signing_keys": [tenant.signing_key.public]}
-        claims |= {"revocations": tenant.revocations, **tenant.claims}
+        signer = tenant.signing_key
+        claims = {"type": "account", "limits": tenant.limits, "signing_keys": [signer.full or signer.public]}
+        claims |= {"revocations": tenant.revocations, **tenant.key.own_claims, **tenant.claims}
         issuer = issuer or self.servers.setup.operator
         tenant.jwt = credentials.encode_jwt(issuer, tenant.id, tenant.name, claims, iat=next(self._clock), **times)
         return tenant.jwt
@@ -98,7 +100,7 @@ class Deployment:
         self.push(tenant)
 
     def add(self, name, messages=3, *, login=True, **config):
-        tenant = Tenant(name, credentials.make_key("account"), LIMITS | JETSTREAM)
+        tenant = Tenant(name, self._key(), LIMITS | JETSTREAM, self._key())
         self.push(tenant)
         tenant.client = self.user(tenant)
         if login:
@@ -170,6 +172,9 @@ class Deployment:
             node.wipe()
             shutil.rmtree(node.root / "resolver")
         self.servers.start()
+
+    def _key(self):
+        return credentials.make_key("account", self.servers.setup.options.algorithm)
 
     def _load(self, tenant):
         """Servers load an account on first use, and can reject its JetStream requests meanwhile."""

@@ -224,6 +224,8 @@ def _refused(attempt: Attempt) -> Trouble:
             if given
             else ""
         )
+    if (claims is not None or options.nkey_seed) and jwts.is_post_quantum(str(attempt.info.get("server_id"))):
+        remedy += ". If the server sets allowed_algorithms, that list must include ed25519, which this user's key uses"
     return Trouble(AuthenticationError, what, remedy)
 
 

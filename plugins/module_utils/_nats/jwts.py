@@ -7,9 +7,16 @@
 from __future__ import annotations
 
 import base64
+import binascii
 import dataclasses
+import hashlib
 import json
+import re
 import typing as t
+
+# The fourth character of a post-quantum key names its variant of ML-DSA, and so the hash that its ID uses.
+_HASHES = {"2": hashlib.sha256, "3": hashlib.sha384, "5": hashlib.sha512}
+_ID_BIT = 0x08
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,7 +36,7 @@ class Claims:
     issued: float = 0.0
     #: Of a user: the ID of its account.
     account: str = ""
-    #: Of an operator: the keys that may sign its accounts.
+    #: Of an operator: the IDs of the keys that may sign its accounts.
     signers: tuple[str, ...] = ()
     #: Of an account: the accounts that it imports from, and when it revoked each user, or `*` for all.
     exporters: frozenset[str] = frozenset()
@@ -69,7 +76,7 @@ def parse(jwt: str) -> Claims | None:
             issuer=issuer,
             issued=_time(body.get("iat")) or 0.0,
             signers=(
-                *_texts(claims.get("signing_keys")),
+                *map(_key_id, _texts(claims.get("signing_keys"))),
                 *(() if claims.get("strict_signing_key_usage") else [subject]),
             ),
             exporters=frozenset(str(one.get("account")) for one in claims.get("imports") or ()),
@@ -77,6 +84,20 @@ def parse(jwt: str) -> Claims | None:
         )
     except (ValueError, AttributeError, TypeError, OverflowError, RecursionError):
         return None
+
+
+def is_post_quantum(key: str) -> bool:
+    """Whether a seed, a public key or an ID is post-quantum. In an Ed25519 key, A to D follows the role's letter."""
+    return key.removeprefix("S")[1:3] == "PQ"
+
+
+def _key_id(key: str) -> str:
+    """How JWTs name the key that signed them. A post-quantum public key has kilobytes, so they use its hash."""
+    if not re.fullmatch("[A-Z]PQ[235][AB][A-Z2-7]+", key):
+        return key
+    raw = base64.b32decode(key + "=" * (-len(key) % 8))[:-2]
+    hashed = bytes((*raw[:2], raw[2] | _ID_BIT)) + _HASHES[key[3]](raw).digest()
+    return base64.b32encode(hashed + binascii.crc_hqx(hashed, 0).to_bytes(2, "little")).decode().rstrip("=")
 
 
 def _time(value: t.Any) -> float | None:

@@ -14,7 +14,7 @@ import typing as t
 from .._base.files import SECRET, read_text, unreadable
 from .._base.times import SECOND, format_time
 from .errors import AuthenticationError, MissingLibraryError
-from .jwts import Claims, parse
+from .jwts import Claims, is_post_quantum, parse
 from .model import Json
 from .options import Options, printable_path
 
@@ -89,6 +89,11 @@ def _signer(seed: str, whence: str, subject: str = "") -> t.Callable[[str], byte
     kind = kind_of_key(seed)
     if kind not in ("", "user") and seed.startswith("S"):
         raise AuthenticationError(f"{whence} contains {_article(kind)} seed. Use a user seed instead.")
+    if is_post_quantum(seed):
+        raise AuthenticationError(
+            f"{whence} contains a post-quantum user seed, which is not supported: the Python nkeys library cannot sign "
+            "with it. Create a user with an Ed25519 key. Its account and operator can keep their post-quantum keys."
+        )
     try:
         own = pair()
         public = own.public_key.decode()

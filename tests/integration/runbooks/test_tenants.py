@@ -115,6 +115,23 @@ def test_a_rebuilt_cluster_gets_the_newest_jwts_and_keeps_its_revocations(make_c
     ok(books.run("backup"))
 
 
+@pytest.mark.min_server("2.15.4")
+def test_post_quantum_tenants_come_back_under_their_ids(make_server, tmp_path):
+    site = Deployment(make_server(auth="jwt", algorithm="ML-DSA-87", start=False), tmp_path)
+    books = runbooks(site)
+    shop = site.add("shop")
+    fired = site.user(shop)
+    site.revoke(shop, fired)
+    assert ok(books.run("backup")).report["warnings"] == []
+    site.file("shop").rename(site.file("renamed"))
+    site.rebuild()
+    ran = ok(books.run("cluster_loss", **CONFIRM))
+    assert sorted(planned(ran, "push JWT")) == ["SYS", "shop"]
+    assert (site.stored(shop), site.messages(shop), site.admitted(fired)) == ([shop.jwt], shop.sent, 0)
+    ok(books.run("backup"))
+    assert [one.name for one in books.repository.iterdir() if not one.name.startswith(".")] == ["shop"]
+
+
 def test_a_resolver_in_use_gets_jwts_only_on_request_and_keeps_newer_ones(site):
     books = runbooks(site, backup_keep={"last": 1})
     first, second = site.add("first"), site.add("second")
