@@ -88,14 +88,22 @@ def reserved_like(config: Json, like: Json) -> int:
     return reserved_by(config) if in_memory(config) == in_memory(like) else 0
 
 
-def unlisted_bytes(config: Json, account: Json, listed: t.Iterable[StreamInfo]) -> int:
-    """Return the bytes by which the account's other streams exceed their reservations, for each replica of `config`."""
+def unlisted_bytes(config: Json, account: Json, listed: t.Iterable[StreamInfo], line: Line) -> int:
+    """Return the bytes by which the account's other streams exceed their reservations, for each replica of `config`.
+
+    The meta leader's patch release is unknown. So during an upgrade the result can be too large, but not too small.
+    """
     memory = in_memory(config)
     kind, same = _KINDS["memory" if memory else "file"][0], [one for one in listed if in_memory(one.config) == memory]
     used = int(account.get(kind) or 0) - sum(one.bytes * replicas_of(one.config) for one in same)
     totals = [int(one.get(f"reserved_{kind}") or 0) for one in (account.get("tiers") or {"": account}).values()]
     # Version 2.10 adds -1 for each stream without max_bytes, and reports the sum without a sign.
-    reserved = sum(one for one in totals if one < 1 << 63) - sum(reserved_by(one.config) for one in same)
+    reserved = sum(one for one in totals if one < 1 << 63)
+    if line.multiplies_reservations and not account.get("tiers"):
+        reserved -= sum(reserved_by(one.config) * replicas_of(one.config) for one in same)
+        reserved //= replicas_of(config)
+    else:
+        reserved -= sum(reserved_by(one.config) for one in same)
     return max(used // replicas_of(config) - max(reserved, 0), 0)
 
 

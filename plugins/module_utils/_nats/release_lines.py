@@ -48,6 +48,7 @@ class ServerText(str, enum.Enum):
     UNKNOWN_NAME = "Server name unknown"
     NOT_RECOVERED = "could not be recovered"
     STORE_FAILED = "error creating store for stream"
+    NO_RAFT_GROUP = "group node missing"
     ACCOUNT_UNRESOLVED = "could not be resolved"
     # The whole text. A check that ran names the listeners that failed after the colon.
     HEALTH_CHECK_SKIPPED = "failed to be ready for connections after 1ms: "
@@ -173,6 +174,21 @@ class Line:
     def reserves_own_replicas(self) -> bool:
         """Without tiers, an account needs space for each replica of a new stream. Up to 2.12.0, one is enough."""
         return self.versions[-1] > (2, 12, 0)
+
+    @property
+    def multiplies_reservations(self) -> bool:
+        """The info of an account without tiers counts `max_bytes` for each replica, and not once for each stream."""
+        return any(one >= (2, 15, 4) or (2, 14, 11) <= one < (2, 15, 0) for one in self.versions)
+
+    @property
+    def allows_slow_heartbeats(self) -> bool:
+        """A consumer with ack policy flow_control may have another heartbeat than one second."""
+        return self._has((2, 14, 11), (2, 15, 4))
+
+    @property
+    def rejects_odd_consumers(self) -> bool:
+        """A consumer may have no negative timeout, and no priority settings without a priority policy."""
+        return self.versions[-1] >= (2, 12, 0)
 
     @property
     def copies_stall(self) -> bool:
