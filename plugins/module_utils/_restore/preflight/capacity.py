@@ -211,7 +211,7 @@ class Capacity:
         used = sum(one.bytes for one in others) + arriving if arriving else 0
         if used and target.streams.missing and is_on_every_server(self._js, config):
             # The streams that have filled a cluster have no leader, so they are not listed.
-            used += unlisted_bytes(config, target.account, target.streams.items)
+            used += unlisted_bytes(config, target.account, target.streams.items, self._js.line)
         return max(way.peak + after, used) - now - self.held(config)
 
     def _server_refusal(self, config: Json, more: int, peak: int = 0) -> Refusal:
