@@ -109,7 +109,7 @@ class Delivery:
             await require_digest(backup)
         stored = backup.report.consumers if backup.report else backup.stored_consumers or backup.consumers
         fences = any(self._for_site(one.config) != one.config for one in stored)
-        if merged and not (fences or (sources and await self._may_mislead())):
+        if merged and not (fences or backup.redefined or (sources and await self._may_mislead())):
             return
         changes_retention = self.config.get("retention") != backup.config.get("retention") and backup.consumers
         added = self._unmovable() if sends and not merged else {}
@@ -130,6 +130,10 @@ class Delivery:
             if not merged:
                 own = dataclasses.replace(snapshot, consumers=self._consumers)
                 await in_thread(lambda stop: self._place_consumers(own, fates, added, stop))
+            elif backup.redefined:
+                kept = {one.name: one.config for one in backup.consumers if one.in_archive}
+                inside = (one for one in self._consumers if one.name in kept)
+                self._consumers = tuple(dataclasses.replace(c, config=self._for_site(kept[c.name])) for c in inside)
             if sources:
                 await self._place_sources(snapshot, temp_path, merged=merged)
             if self._edits is None and (self._headers or self._consumers != snapshot.consumers):

@@ -32,6 +32,7 @@ from .model import RestoreOptions
 from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
 from .plan import look_at_target
+from .preflight.consumers import notes_on_overlaps, of_clients, overlapping_workers
 from .run import Run
 from .safety_backup import ReplacedStream, discard
 
@@ -69,7 +70,8 @@ async def create_empty(
 ) -> None:
     """Create a stream without messages in place of a deleted one. It opens last, as a restored one does."""
     js, name, unsealed = replaced.session.js, replaced.stream, {**config, "sealed": False}
-    clients = [one for one in consumers if not (one.config.get("sourcing") or one.config.get("direct"))]
+    clients = of_clients(consumers)
+    left_out = overlapping_workers(config, clients)
     first = REPLACING.close(unsealed) if config.get("subjects") else unsealed
     if replaced.saved and (clients or first != unsealed):
         first = with_note(first, MARKER, RestoreLock(js, name).marker)  # so that a later run starts over
@@ -87,9 +89,10 @@ async def create_empty(
         # The reservation can take the last of a quota, and some versions check `republish` against the subjects.
         await replaced.reservation.end(js)
         created = await js.create_stream(first := unsealed)
-    replaced.notes += [*home.notes, *home.notes_after(created)]
-    for consumer in clients:
-        await js.create_consumer(name, {**consumer.config, "name": consumer.name})
+    replaced.notes += [*home.notes, *home.notes_after(created), *notes_on_overlaps(name, left_out)]
+    for consumer, own in clients:
+        if consumer not in left_out:
+            await js.create_consumer(name, {**own, "name": consumer})
     await replaced.reservation.end(js)
     if first != unsealed or config.get("sealed"):
         await js.update_stream(before_sealing(config))
@@ -219,7 +222,9 @@ class _FailedReplacement:
             )
         message = " ".join((message, *(note for note in replaced.notes if note.kind == "created_meanwhile")))
         if now != OLD:
-            values["lost"] = {"messages": 0, "consumers": []} if now == PUT_BACK or replaced.merges else replaced.lost
+            notes = (*replaced.notes, *(self._restored.warnings if self._restored else ()))
+            gone = [one.consumer for one in notes if one.cause == "filter_overlap"] if now == PUT_BACK else []
+            values["lost"] = {"messages": 0, "consumers": gone} if now == PUT_BACK or replaced.merges else replaced.lost
             message = f"{message} {self._sentence(now)}"
         if getattr(failure, "error", "") == "fence_lifted":
             values.pop("lost", None)  # nobody can count them

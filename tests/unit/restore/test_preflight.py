@@ -21,7 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflig
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.consumers import (
     ConsumerCheck,
     ServerLimits,
-    with_fitting_replicas,
+    with_fitting_consumers,
 )
 
 from unit.archive import samples
@@ -230,12 +230,17 @@ def test_consumers_get_the_replicas_that_their_stream_allows(
     retention: str, replicas: int, fitted: list[int], warned: list[str]
 ) -> None:
     saved = backup(fitted=tuple(record(f"c{number}", num_replicas=number) for number in (0, 1, 5)))
-    found, notes = with_fitting_replicas(saved, {"name": "A", "retention": retention, "num_replicas": replicas})
+    found, notes = with_fitting_consumers(
+        saved, {"name": "A", "retention": retention, "num_replicas": replicas}, server().line
+    )
     assert [one.config["num_replicas"] for one in found.consumers] == fitted
     assert [note.consumer for note in notes] == warned
 
 
 def test_consumers_get_replicas_that_have_a_tier():
     saved = backup(fitted=tuple(record(f"c{number}", num_replicas=number) for number in (0, 1, 3)))
-    found = [with_fitting_replicas(saved, {"name": "A", "num_replicas": 3}, tiers)[0] for tiers in ({3}, {1, 3})]
+    found = [
+        with_fitting_consumers(saved, {"name": "A", "num_replicas": 3}, server().line, tiers)[0]
+        for tiers in ({3}, {1, 3})
+    ]
     assert [[one.config["num_replicas"] for one in each.consumers] for each in found] == [[0, 3, 3], [0, 1, 3]]

@@ -39,7 +39,7 @@ from ..job import RestoreJob
 from ..live.consumers import recreate_consumer, recreated_warnings
 from ..model import Choice, Plan
 from ..origins.followers import wait_until_deletable
-from ..preflight.consumers import with_fitting_replicas
+from ..preflight.consumers import with_fitting_consumers
 from ..preflight.requests import choose_requests
 from ..selective import path_of, scratch
 from . import guards, log, result
@@ -242,7 +242,7 @@ class MergeExecution(_Merging):
         )
         return dataclasses.replace(
             self._job,
-            backup=with_fitting_replicas(merged, config, tiers_of(self._job.target.account))[0],
+            backup=with_fitting_consumers(merged, config, self._js.line, tiers_of(self._job.target.account))[0],
             options=options,
             follower=functools.partial(guards.renumbered, self._merge),
         )

@@ -33,6 +33,7 @@ from ..._snapshot.states import time_ns, traits_of
 from ..job import RestoreJob
 from ..model import with_options
 from ..preflight.checks import check_shape
+from ..preflight.consumers import of_clients, overlapping_workers
 from ..verify.missing import live_sequences
 from .choice import Choice, Question, choose_messages
 from .consumers import Consumers, Placed
@@ -111,8 +112,15 @@ class MergePlan:
 
     @property
     def lost(self) -> list[ConsumerRecord]:
-        """The consumers of the backup that the live stream lacks."""
-        return [_record(one.consumer) for one in self.placed if one.lost]
+        """The consumers of the backup that the live stream lacks, and gets back."""
+        left_out = self.overlapping
+        return [_record(one.consumer) for one in self.placed if one.lost and one.consumer.name not in left_out]
+
+    @property
+    def overlapping(self) -> dict[str, list[str]]:
+        """Those that it cannot get back, as in `overlapping_workers`."""
+        lost = [_record(one.consumer) for one in self.placed if one.lost]
+        return overlapping_workers(self.config, of_clients(lost))
 
     @property
     def unrecoverable(self) -> Ranges:

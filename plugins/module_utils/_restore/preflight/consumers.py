@@ -2,29 +2,34 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Checks the consumers of a backup against the limits of the target, and lowers their replicas."""
+"""Checks the consumers of a backup against the limits of the target, and adapts those that it would reject."""
 
 from __future__ import annotations
 
 import contextlib
 import dataclasses
+import itertools
 import re
 import typing as t
 import uuid
 
 from ..._base.notes import Note
-from ..._base.text import count
+from ..._base.text import count, listing
+from ..._base.times import SECOND
 from ..._nats.account_limits import Allowance, replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
-from ..._nats.release_lines import CONSUMER_LIMIT
+from ..._nats.release_lines import CONSUMER_LIMIT, Line
+from ..._nats.subjects import covers, filters_of, overlaps
 from ..._repository.checks.backup import Backup
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
 
 _PENDING, _BATCH = 10121, 10125
 _HIGH = (1 << 31) - 1
+# The default of servers.
+_ACK_WAIT = 30 * SECOND
 # With these retentions, consumers must have exactly as many replicas as the stream.
 _EXACT = ("interest", "workqueue")
 
@@ -129,37 +134,116 @@ class ConsumerCheck:
 
 
 # ------------------------------------------------------------
-# Lowers the replicas of consumers, because no consumer may have more replicas than its stream.
+# Changes or leaves out the consumers for which a server would reject the entire snapshot.
 
 
-def with_fitting_replicas(backup: Backup, config: Json, tiers: t.Collection[int] = ()) -> tuple[Backup, list[Note]]:
+def with_fitting_consumers(
+    backup: Backup, config: Json, line: Line, tiers: t.Collection[int] = ()
+) -> tuple[Backup, list[Note]]:
     """The backup with consumers that a stream with `config` can have, and a warning for each changed one.
 
     `tiers`: the numbers of replicas that the account allows, if it does not allow all.
     """
-    replicas, exact = replicas_of(config), config.get("retention") in _EXACT
-    records, changed = [], []
-    for record in backup.consumers:
+    stream, replicas, exact = config["name"], replicas_of(config), config.get("retention") in _EXACT
+    # Consumers that only the option `config` makes workers are a mistake in that option, which the server reports.
+    stays_queue = config.get("retention") == backup.config.get("retention")
+    left_out = overlapping_workers(config, of_clients(backup.consumers)) if stays_queue else {}
+    rivals = {name for names in left_out.values() for name in names}
+    records, notes, redefined = [], notes_on_overlaps(stream, left_out), backup.redefined or bool(left_out)
+    for record in (one for one in backup.consumers if one.name not in left_out):
+        changes = _refused_settings(record.config, line)
+        redefined |= bool(changes)
+        notes += [_changed(stream, record, f"{key} {value}", "value") for key, value in changes.items() if value]
         own = int(record.config.get("num_replicas") or 0)
         if own > replicas or (own not in (0, replicas) and (exact or (tiers and own not in tiers))):
-            record = _with(record, replicas)
-            changed.append(record.name)
+            changes["num_replicas"] = replicas
+            notes.append(_changed(stream, record, f"{count(replicas, 'replica')}, like the stream", "replica count"))
+        if changes:
+            fields = {key: value for key, value in {**record.config, **changes}.items() if value is not None}
+            record = dataclasses.replace(record, config=fields)
+        if record.name in rivals:
+            # With its old position, the server would delete the jobs that it has passed, and that the other still had.
+            start = {"consumer_seq": 0, "stream_seq": 0}
+            record = dataclasses.replace(record, in_archive=False, ack_floor=start, given_up=None)
         records.append(record)
-    if not changed:
+    if tuple(records) == backup.consumers:
         return backup, []
-    notes = [
+    return dataclasses.replace(backup, fitted=tuple(records), redefined=redefined), notes
+
+
+def _refused_settings(consumer: Json, line: Line) -> Json:
+    """Values for the settings that only another server version accepts. `None` removes one that had no effect."""
+    found: Json = {}
+    if line.rejects_odd_consumers:
+        if consumer.get("priority_policy", "none") == "none":
+            found = {key: None for key in ("priority_groups", "priority_timeout") if consumer.get(key)}
+        if int(consumer.get("ack_wait") or 0) < 0:
+            found["ack_wait"] = _ACK_WAIT
+        if any(one < 0 for one in consumer.get("backoff") or ()):
+            found["backoff"] = [_ACK_WAIT if one < 0 else one for one in consumer["backoff"]]
+    slow = consumer.get("ack_policy") == "flow_control" and int(consumer.get("idle_heartbeat") or 0) > SECOND
+    return {**found, "idle_heartbeat": SECOND} if slow and not line.allows_slow_heartbeats else found
+
+
+def _changed(stream: str, record: ConsumerRecord, setting: str, what: str) -> Note:
+    text = (
+        f"consumer {stream} > {record.name} will have {setting}. The server rejects the original {what}, including "
+        "when an application declares it."
+    )
+    return Note("consumer_changed", text, cause="declaration_fails", stream=stream, consumer=record.name)
+
+
+def overlapping_workers(config: Json, consumers: t.Iterable[tuple[str, Json]]) -> dict[str, list[str]]:
+    """The consumers that a work queue cannot get, each with the others that share its subjects.
+
+    Servers before 2.14.11 and 2.15.4 let an update create such an overlap, but no version restores it. Nothing shows
+    which consumer was updated, so this takes the one with the most overlaps, and then the one with the wider filter.
+    """
+    configs = dict(consumers) if config.get("retention") == "workqueue" else {}
+    filters = {name: filters_of(one) for name, one in configs.items()}
+    rivals = _rivals(filters)
+
+    def rank(name: str) -> tuple[bool, int, bool, str]:
+        theirs = (one for other in rivals[name] for one in filters[other])
+        wider = all(any(covers(own, one) for own in filters[name]) for one in theirs)
+        return not configs[name].get("durable_name"), len(rivals[name]), wider, name
+
+    found = {}
+    while open_ones := [name for name, others in rivals.items() if others]:
+        name = max(open_ones, key=rank)
+        found[name] = sorted(rivals.pop(name))
+        for other in found[name]:
+            rivals[other].discard(name)
+    return found
+
+
+def _rivals(filters: t.Mapping[str, t.Sequence[str]]) -> dict[str, set[str]]:
+    """Whose filters overlap. A queue can have thousands, so only those with the same literal start are compared."""
+    by_start: dict[tuple[str, ...], list[tuple[str, str]]] = {}
+    for name, subject in ((name, one) for name, own in filters.items() for one in own):
+        start = itertools.takewhile(lambda token: token not in ("*", ">"), subject.split("."))
+        by_start.setdefault(tuple(start), []).append((name, subject))
+    found: dict[str, set[str]] = {name: set() for name in filters}
+    for tokens, group in by_start.items():
+        others = [one for length in range(len(tokens) + 1) for one in by_start.get(tokens[:length], ())]
+        for (name, subject), (other, theirs) in itertools.product(group, others):
+            if name != other and overlaps(subject, theirs):
+                found[name].add(other)
+                found[other].add(name)
+    return found
+
+
+def notes_on_overlaps(stream: str, left_out: t.Mapping[str, t.Sequence[str]]) -> list[Note]:
+    """A warning for each consumer from `overlapping_workers`."""
+    return [
         Note(
-            "consumer_changed",
-            f"consumer {config['name']} > {name} will have {count(replicas, 'replica')}, like the stream. The server "
-            "rejects the original replica count, including when an application declares it.",
-            cause="declaration_fails",
-            stream=config["name"],
+            "consumer_missing",
+            f"consumer {stream} > {name} is not restored: its filter overlaps that of {listing(others)}, which servers "
+            "reject in a work queue. Its unacknowledged messages stay in the stream. Recreate it with a filter that no "
+            "other consumer shares.",
+            cause="filter_overlap",
+            stream=stream,
             consumer=name,
         )
-        for name in changed
+        for name, others in sorted(left_out.items())
     ]
-    return dataclasses.replace(backup, fitted=tuple(records)), notes
-
-
-def _with(record: ConsumerRecord, replicas: int) -> ConsumerRecord:
-    return dataclasses.replace(record, config={**record.config, "num_replicas": replicas})
