@@ -39,7 +39,7 @@ from .origins.sources import same_but_starts, sourced
 from .outcome import with_outcome
 from .preflight import checks
 from .preflight.capacity import NoSpaceError
-from .preflight.consumers import ConsumerCheck, ask_limits, of_clients, with_fitting_replicas
+from .preflight.consumers import ConsumerCheck, ask_limits, of_clients, with_fitting_consumers
 from .preflight.relax import possible_config
 from .preflight.requests import capacity_for, choose_requests, notes_on_unproven, plain_requests, plan_rollback
 from .preflight.trial import ask_if_restorable
@@ -123,14 +123,14 @@ async def _with_old_identity(
 
 
 async def _compared(js: JetStream, job: RestoreJob) -> tuple[Plan, list[Note]]:
-    """The plan that follows from the differences alone, and the warnings about consumers with fewer replicas."""
+    """The plan that follows from the differences alone, and the warnings about consumers that had to change."""
     options = job.options
     job.backup.require_valid()
     config = wanted_config(job.backup, options)
     check_stream_name(config["name"])
     checks.check_shape(config)
     backup = options.redefine(job.backup) if options.redefine else job.backup
-    backup, fitted = with_fitting_replicas(backup, config, tiers_of(job.target.account))
+    backup, fitted = with_fitting_consumers(backup, config, js.line, tiers_of(job.target.account))
     config, notes = checks.supported_config(config, backup.consumers, js, options.drop_unsupported)
     config, relaxed = await possible_config(js, config, job.target.streams)
     notes = [

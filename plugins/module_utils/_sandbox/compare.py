@@ -143,7 +143,8 @@ def consumer_differences(
     """
     differences, absent = compare.consumer_differences(expected, found, state.first_seq)
     differences += [f"consumer {record.name}: not restored" for record in absent]
-    present = {consumer.name: consumer for consumer in found}
+    recreated = {record.name for record in expected if not record.in_archive}
+    present = {consumer.name: consumer for consumer in found if consumer.name not in recreated}
     for archived in backup.report.consumers if backup.report else ():
         consumer = present.get(archived.name)
         if consumer is None or archived.state is None or not compare.keeps_position(archived.config):

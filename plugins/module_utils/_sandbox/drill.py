@@ -37,7 +37,7 @@ from .._restore.live.consumers import expected_consumers, wait_for_consumers
 from .._restore.live.delete import delete_if_there
 from .._restore.model import RestoreOptions, wanted_config
 from .._restore.plan import look_at_target
-from .._restore.preflight.consumers import with_fitting_replicas
+from .._restore.preflight.consumers import with_fitting_consumers
 from .._restore.run import Run
 from .._restore.safety_backup import ReplacedStream
 from .._restore.verify.missing import compare_messages, with_deleted
@@ -189,7 +189,7 @@ class DrillRun:
                     js, RestoreJob(backup, options, target, ReplacedStream(session, backup, options))
                 ).restore()
             info = await with_deleted(js, await js.stream_info(result.stream))
-            records = expected_consumers(with_fitting_replicas(backup, wanted_config(backup, options))[0], js)
+            records = expected_consumers(with_fitting_consumers(backup, wanted_config(backup, options), js.line)[0], js)
             listing = await wait_for_consumers(js, info.name, [record.name for record in records], _PATIENCE)
             differences = consumer_differences(backup, records, listing.items, info.state)
             with _timed(seconds, "read"):
