@@ -21,7 +21,10 @@ description:
     errors until M(natsops.jetstream.jetstream_account_recover) restores the streams and their subjects.
   - A few minutes after a server is lost, the cluster can no longer update that server's streams. The module then
     deletes them and recreates them empty, with publishers blocked. B(This abandons their data on the dead server's
-    disk.) Streams to which O(placement) applies are recreated in the same way.
+    disk.) That includes streams that are already on hold. Streams to which O(placement) applies are recreated in the
+    same way.
+  - After a cluster was renamed, the peer removal does not recreate the streams that are older than the new name. Run
+    the module again until it has recreated them.
   - Changes since the backup are kept. After a crash, the cluster hides the configuration of the server's streams for
     up to 4 minutes. If it differs from the last known one, the module waits, except in check mode.
   - Before deleting a stream, the module confirms that it can be recreated. The reachable servers must satisfy its

@@ -114,7 +114,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             ask, own, ACCOUNT_RECOVER, facts["directories"], check=True, salvaged=place
         )
         facts["earlier"] = records.has_repair(ask, own, "salvage", server, '.*"outcome": "(done|failed)"')
-    return decide(facts)
+    return {**decide(facts), "directories": facts["directories"], "salvaged": place}
 
 
 def decide(facts: Facts) -> Decision:

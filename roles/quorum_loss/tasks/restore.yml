@@ -1,4 +1,10 @@
 ---
+- name: Recreate lost streams that the cluster did not reassign
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: recreate
+    rolespec_validate: false
+
 - name: Restore the streams that were recreated empty
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.paths.repository }}/{{ __common_plan.facts.directories[item] | natsops.jetstream.directory }}"

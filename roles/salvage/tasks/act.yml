@@ -51,6 +51,12 @@
   register: __salvage_removed
   when: __common_plan.decision.action == 'remove'
 
+- name: Recreate lost streams that the cluster did not reassign
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: recreate
+    rolespec_validate: false
+
 - name: Restore the salvaged streams
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.facts.path }}/{{ item | natsops.jetstream.directory }}"

@@ -206,7 +206,7 @@ class _Holding:
         chosen = chosen or before
         if why and gone:
             return Held(name, "failed", f"an earlier run deleted the stream, but {why}", changed=False)
-        if not (why or gone) and chosen is None and await self._is_held(known.config):
+        if not why and state == SILENT and chosen is None and await self._is_held(known.config):
             return Held(name, "held", "it is already on hold", changed=False)
         # An update or a deletion would overwrite what only the meta group knows.
         unproven = state == SILENT and not self._check

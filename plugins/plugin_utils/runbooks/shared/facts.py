@@ -44,6 +44,8 @@ class BaseDecision(t.TypedDict, total=False):
     fences: dict[str, Preview]
     #: As in `LossFacts`, for the steps that hold streams.
     directories: dict[str, str]
+    #: Where these steps read the backups, if not in the repository.
+    salvaged: str
 
 
 class BaseFacts(t.TypedDict, total=False):

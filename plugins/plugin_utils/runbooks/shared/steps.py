@@ -12,6 +12,7 @@ import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 
 from ..report import ResultEntry, result_entry, sentence_of
 from . import cluster, comparison, loss
@@ -23,6 +24,8 @@ from .supervisors import supervisor_of
 from .variables import ClusterVariables
 
 _PAUSE = 2.0
+# A hold replaces a stream once its server is marked offline. That takes up to 240 seconds after a crash.
+_OFFLINE = 260.0
 # Seconds after which a server that still lacks the meta log is restarted, and how often in one run.
 _STALLED, _RESTARTS = 60, 2
 #: The statuses of steps on a dead server that have failed without ending the run.
@@ -185,3 +188,43 @@ def hold_streams(
     for one in held["results"]:
         if has_failed(one) and one.get("error") != "path_not_found":
             raise InputError(sentence_of(one))
+
+
+def recreate_unassigned(runner: StepRunner[ClusterVariables, BaseDecision]) -> None:
+    """Replace the lost streams that a peer removal has left without a server, so that they can be restored.
+
+    Servers look for a new home only in the cluster in which a stream was created, by its name at that time. No API
+    shows that name. The recovery reports whatever remains unresponsive.
+    """
+    own = runner.own
+    now = runner.ask(CLUSTER_INFO, {"accounts": own["accounts"], "given_up": own["given_up"], "sample_interval": 0})
+    # This finding requires that all members respond, so no disk can bring the stream back.
+    missing = {one["objects"][0] for one in now.get("findings") or () if one["id"] == "stream_missing"}
+    if not missing:
+        return
+    directories, salvaged = runner.decision["directories"], runner.decision.get("salvaged", "")
+    saved = None if salvaged else comparison.picture_of(runner.ask, own)
+    hold = functools.partial(
+        loss.each_account, runner.ask, own, ACCOUNT_HOLD, directories, salvaged=salvaged, last_picture=saved
+    )
+
+    def waiting(held: Recoveries) -> dict[str, list[str]]:
+        found: dict[str, list[str]] = {}
+        for result in held["results"]:
+            for one in result.get("streams") or ():
+                done = one["status"] == "failed" or (one["status"] == "held" and one.get("deleted"))
+                if not done and f"{result['account']} > {one['stream']}" in missing:
+                    found.setdefault(result["item"], []).append(one["stream"])
+        return found
+
+    def recreate(streams: dict[str, list[str]]) -> str:
+        deadline = time.monotonic() + _OFFLINE
+        while (streams := waiting(hold(check=False, streams=streams))) and time.monotonic() < deadline:
+            time.sleep(_PAUSE)
+        return ""
+
+    if streams := waiting(hold(check=True)):
+        names = listing(name for each in streams.values() for name in each)
+        runner.step(
+            "recreate", f"{names}, which the cluster did not reassign (up to 4 minutes)", lambda: recreate(streams)
+        )
