@@ -31,7 +31,7 @@ _LONGEST_NAME = 255
 _LOOKS = 2
 SILENT = "none of its servers responds"
 _START = "Start a matching server, then run again"
-_DEAD = "Start them, or remove them from the cluster, then run again"
+_DEAD = "Start them, or repair their loss with the node_loss runbook, also if they are already removed"
 _REMEDY = "Set placement, or start a matching server, then run again."
 
 
