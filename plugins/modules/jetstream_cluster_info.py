@@ -137,7 +137,7 @@ findings:
         - Stable finding code.
         - Meta group codes are V(member_dead), V(membership_change_pending), V(meta_even_size), V(meta_leaders_differ),
           V(meta_members_differ), V(meta_no_leader), V(meta_quorum_at_edge), V(meta_quorum_lost),
-          V(meta_rescue_in_force) and V(several_meta_groups).
+          V(meta_rescue_in_force), V(meta_single_member) and V(several_meta_groups).
         - Stream codes are V(placement_cannot_be_met), V(stream_behind), V(stream_copies_differ), V(stream_copy_ahead),
           V(stream_ghost_peer), V(stream_incomplete), V(stream_purged), V(loss_unproven),
           V(stream_left_over), V(stream_lost), V(stream_missing), V(stream_missing_replicas),

@@ -233,6 +233,9 @@ def decide(facts: Facts) -> Decision:
     members, silent = cluster.members(picture), cluster.dead_members(picture)
     if decision["led"]:
         return _with_leader(decision, facts, dead, members, silent)
+    remedies = {one["id"]: one["remedy"] for one in picture.get("findings") or ()}
+    if {"meta_single_member", "meta_no_leader"} <= remedies.keys():
+        raise InputError(f"Nothing was changed: {members[0]} is the only member. {remedies['meta_no_leader']}")
     if routes.too_small(picture):
         raise InputError(f"Nothing was changed. {routes.to_add(picture)}")
     # An earlier run may have started some of them, with empty disks.
@@ -318,6 +321,12 @@ def _plan_rescue(decision: Decision, facts: Facts, _picture: Picture) -> None:
     effect = "streams without a backup are lost; listing them all requires a meta leader"
     decision["plan"] += fence.steps(facts, decision["dead"])
     decision["plan"] += [_rescue_step(facts), *_removals(decision["dead"]), {**_RESTORE_REMOVED, "effect": effect}]
+    if len(decision["survivors"]) == 1:
+        decision["warnings"].append(
+            f"{decision['survivors'][0]} will be the only member. Until another server joins, /healthz can return 503, "
+            "and a restart stops JetStream. Disable restarts on a failed health check, such as a Kubernetes liveness "
+            "probe on /healthz."
+        )
 
 
 def _rescue_step(facts: Facts) -> Step:

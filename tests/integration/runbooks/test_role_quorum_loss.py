@@ -13,6 +13,7 @@ import pytest
 
 from integration.cluster import kit
 from integration.runbook import Runbooks
+from servers import oracle
 
 
 def stocked(cluster: Any, apps: list[kit.App], alone: str) -> kit.App:
@@ -92,6 +93,47 @@ def test_without_backups_a_stream_may_wait_for_a_server(make_cluster: Any, apps:
     assert app.lost("ONE") == []
     again = runbooks.run("quorum_loss", **own)
     assert (again.code, again.report["outcome"]) == (0, "nothing_to_do"), again.output
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+def test_a_lone_survivor_must_not_restart(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
+    cluster = make_cluster(size=3, version="2.15.4")
+    app, runbooks, survivor = kit.client(apps, cluster), Runbooks(cluster, tmp_path), cluster.node("n1")
+    app.stream("A", 3)
+    app.consumer("A", "worker")
+    app.fill("A", 5)
+    cluster.settle("A")
+    back_up(cluster, runbooks)
+    dead = ["n2", "n3"]
+    for name in dead:
+        cluster.node(name).kill()
+
+    def remedies() -> dict[str, str]:
+        findings = runbooks.run("assess").report["details"]["findings"]
+        return {one["id"]: f"{one['detail']} {one['remedy']}" for one in findings}
+
+    done = runbooks.run("quorum_loss", quorum_loss_dead=dead, quorum_loss_confirm_dead=dead)
+    probe = "/healthz?js-server-only=true"
+    assert (survivor.monitor("/healthz")["status"], survivor.monitor(probe)["status"]) == ("unavailable", "ok")
+    words = ("503", "do not restart n1", "Kubernetes", probe, "new name")
+    assert (done.code, done.names(*words), done.names("Still broken")) == (0, True, False), done.output
+    assert any("liveness probe" in one for one in done.report["warnings"]), "the plan warns before the rescue"
+    found = remedies()
+    assert all(word in found["meta_single_member"] for word in words), found
+    assert "server_unhealthy" not in found
+
+    survivor.stop()
+    survivor.start(wait=False)
+    survivor.wait_listening()
+    assert "new name and a route to n1" in remedies()["meta_no_leader"]
+    refused = runbooks.run("quorum_loss", quorum_loss_dead=dead)
+    assert (refused.report["outcome"], refused.names("new name")) == ("refused", True), refused.output
+    assert oracle.request(cluster, "INFO")["error"]["err_code"] == 10008
+    cluster.add_node()
+    app.fill("A", 5)
+    assert (app.lost("A"), survivor.monitor("/healthz")["status"]) == ([], "ok")
+    assert "meta_single_member" not in remedies()
 
 
 @pytest.mark.slow

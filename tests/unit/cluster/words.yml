@@ -33,6 +33,7 @@ findings:
   meta_quorum_at_edge: test_words_through_each.py::test_one_of_three_is_dead
   meta_quorum_lost: test_words_through_each.py::test_three_of_five_are_dead
   meta_rescue_in_force: test_words_through_each.py::test_three_of_five_are_dead
+  meta_single_member: test_role_quorum_loss.py::test_a_lone_survivor_must_not_restart
   mixed_lines: test_cluster_shapes.py::test_an_older_meta_leader_among_newer_servers
   only_one_account_seen: test_words_through_each.py::test_one_of_three_is_dead
   placement_cannot_be_met: test_words_through_each.py::test_one_of_three_is_dead

@@ -12,7 +12,7 @@ import typing as t
 
 from ..._base import text
 from ..._base.times import MAX_SKEW
-from ..._nats.release_lines import Line
+from ..._nats.release_lines import Line, ServerText
 from ..._snapshot.states import Key
 from .. import commands
 from ..changes.plan import connected_to
@@ -56,6 +56,35 @@ Item = t.Union[Stream, Consumer]
 Held = t.Mapping[str, Inventory]
 
 
+def _lone_server(picture: Picture) -> Server | None:
+    """The only member of its meta group, if no other server is connected to it."""
+    members = picture.meta.members if picture.meta and picture.meta.size == 1 else ()
+    return next((one for one in map(picture.server, members) if one.alive and not (one.routes or one.gateways)), None)
+
+
+def _waits_for_peers(picture: Picture, server: Server) -> bool:
+    """Whether a lone server fails its health check only because it is alone."""
+    if server != _lone_server(picture) or server.health in ("ok", "") or picture.meta is None:
+        return False
+    errors = [error for _account, _stream, error in server.health_errors] or [server.health]
+    return not picture.meta.leader or all(ServerText.NO_RAFT_GROUP in one for one in errors)
+
+
+def _single_member(picture: Picture, server: Server, *, led: bool) -> Finding:
+    """Servers start no Raft group before their first route, and keep none for a replicated stream with one peer."""
+    name, detail = server.label, f"{server.label} is the only member of the meta group."
+    remedy = f"Start a server with a new name and a route to {name}."
+    if not led:
+        return Finding("meta_single_member", WARNING, (name,), detail, f"{remedy} Keep the disk of {name}.")
+    if _waits_for_peers(picture, server):
+        detail += " Its streams work, but /healthz returns 503 until the replicated ones get a second replica."
+    remedy += (
+        f" Until it has joined, do not restart {name}: JetStream would stay down. Disable restarts on a failed health "
+        "check, or let Kubernetes probes and load balancers use /healthz?js-server-only=true."
+    )
+    return Finding("meta_single_member", WARNING, (name,), detail, remedy)
+
+
 def _meta_quorum(picture: Picture) -> Found:
     meta = picture.meta
     if meta is None:
@@ -83,8 +112,15 @@ def _meta_quorum(picture: Picture) -> Found:
             remedy += f" {recovery_without_rescue(line)}"
         yield Finding("meta_quorum_lost", CRITICAL, _labels(picture, dead), f"{count}. {signs}.", remedy)
         return
+    if lone := _lone_server(picture):
+        yield _single_member(picture, lone, led=bool(meta.leader))
     if not meta.leader:
         remedy = "Check again in 30 seconds. If this persists, check the cluster routes and the server logs."
+        if lone:
+            remedy = (
+                f"A server that starts alone elects no leader. Start a server with a new name and a route to "
+                f"{lone.label}. JetStream then resumes with its data."
+            )
         yield Finding("meta_no_leader", CRITICAL, (), f"{count}, but has not elected a leader.", remedy)
     if meta.tolerated == 0 and meta.size > 1:
         out = meta.members - meta.voters
@@ -166,7 +202,9 @@ def _members(picture: Picture) -> Found:
                 detail += " JetStream shut down at runtime, which happens when a disk write fails."
                 remedy = f"Check the server log. {make_room(server)}"
             yield Finding("jetstream_disabled", CRITICAL, (server.label,), detail, remedy)
-        elif server.alive and server.member and server.health not in ("ok", "") and not refuses_writes(server):
+        elif server.alive and server.member and server.health not in ("ok", ""):
+            if refuses_writes(server) or _waits_for_peers(picture, server):
+                continue
             remedy = "Check again in 30 seconds. If this persists, read the server log."
             yield Finding(
                 "server_unhealthy",
@@ -298,8 +336,15 @@ def _make_replicas(picture: Picture, stream: Stream, item: Item) -> str:
             f"({why})."
         )
         return f"{add} {held_up}".strip()
+    wait = "The replica is being created. Check again in 30 seconds. If this persists, read the leader's log."
+    # Scaling down beside a dead replica can keep the wrong one.
+    if held_up or item is not stream or not all(one.alive for one in stream.group.replicas):
+        return held_up or wait
+    edit = f"nats stream edit {shlex.quote(stream.name)}"
     return (
-        held_up or "The replica is being created. Check again in 30 seconds. If this persists, read the leader's log."
+        f"{wait} If the cluster was renamed after the stream was created, no replica is added until you run, one at a "
+        f"time: {edit} --replicas {len(stream.group.peers)}; {edit} --cluster {shlex.quote(stream.cluster)}; "
+        f"{edit} --replicas {stream.group.wanted}"
     )
 
 
@@ -543,5 +588,6 @@ def without_server(streams: t.Collection[Key], losses: t.Iterable[Finding]) -> t
             detail += f" {lost[label].detail}"
             if lost[label].backup:
                 remedy += f" Then restore it: {commands.restore_from({lost[label].backup: ''}, account)[0]}."
-        remedy += f" If it is not needed, delete it then: nats stream rm {shlex.quote(stream)}."
+        remedy += " If such a server runs already, as after a cluster rename, run node_loss for the removed server."
+        remedy += f" If it is not needed, delete it once it has a server: nats stream rm {shlex.quote(stream)}."
         yield Finding("stream_missing", CRITICAL, (label,), detail, remedy)

@@ -43,7 +43,8 @@ SAVED_STATE = "the saved cluster state"
 STORED_RECORDS = "the saved cluster state and the accepted losses in the repository"
 #: Errors of a module that cannot use a picture.
 UNUSABLE = ("invalid_picture", "newer_version")
-_STALE_USAGE = "account_usage_stale"
+#: A repair can cause these findings, so its message has their details and remedies.
+_CONSEQUENCES = ("account_usage_stale", "meta_single_member")
 _AWAY = "stream_only_on_dead_server"
 #: Its account lists the stream, and no server has a copy.
 _NOWHERE = "stream_missing"
@@ -258,8 +259,10 @@ def add_to_report(
         text = "".join(f" However, {one}" for one in cluster.stopped_streams(result)[:1])
         report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''}{text}".strip()})
         report["next"] = [*report.get("next", []), commands.run("assess", {}), commands.run(verb, again)]
-    for one in (one for one in left if one["id"] == _STALE_USAGE):
-        report["sentence"] = f"{report.get('sentence') or ''} {verdict.as_warning(one)['msg']}".strip()
+    for one in (one for one in left if one["id"] in _CONSEQUENCES):
+        said = f"{one['detail']} {one['remedy']}"
+        said = said if one["id"] == "meta_single_member" else f"{one['objects'][0]}: {said}"
+        report["sentence"] = f"{report.get('sentence') or ''} {said}".strip()
         if one["severity"] == "critical":
             report.update({"outcome": "failed", "next": [*report.get("next", []), commands.run("assess", {})]})
     if found:
