@@ -136,7 +136,7 @@ def needless_parts(verb: str, planned: Plan) -> list[str]:
 
 def act(own: ClusterVariables, ask: Ask, decision: BaseDecision, say: t.Callable[[str], None]) -> tuple[Done, str]:
     """Take the steps of a plan. Returns what was done, and the sentence of a failure; empty if there was none."""
-    steps = recreate_unassigned if decision["action"] == "recreate" else runbook_of(own["verb"]).act
+    steps = recreate_unassigned if decision.get("action") == "recreate" else runbook_of(own["verb"]).act
     if steps is None:
         raise ValueError(f"The runbook {own['verb']} has only tasks.")
     runner = StepRunner(failures.strict(ask), own, decision, say)

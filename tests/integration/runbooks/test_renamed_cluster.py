@@ -5,12 +5,10 @@
 
 from __future__ import annotations
 
-import re
-import shlex
-
 import pytest
 
 from integration import rounds
+from integration.advice import Operator, commands
 from integration.cluster import kit
 from integration.runbook import Runbooks
 from servers import oracle, wait_for
@@ -58,15 +56,14 @@ def test_an_older_stream_is_restored(make_cluster, apps, tmp_path, how):
 
 
 @pytest.mark.parametrize("version", ["2.15.4", "2.14.11"])
-def test_the_advice_brings_back_a_missing_replica(make_cluster, apps, nats_cli, version):
+def test_the_advice_brings_back_a_missing_replica(make_cluster, apps, tmp_path, version):
     cluster = make_cluster(size=4, version=version)
     app = kit.client(apps, cluster)
     home = renamed(cluster, app, 3)
     home.stop()
     kit.run("peer_remove", cluster, peer=home.name, accounts=kit.accounts(cluster), wait_timeout=3)
-    (remedy,) = [
-        one["remedy"] for one in kit.run("cluster_info", cluster)["findings"] if one["id"] == "stream_missing_replicas"
-    ]
+    operator = Operator(Runbooks(cluster, tmp_path), {"sample_interval": 0})
+    (finding,) = operator.findings("stream_missing_replicas")
 
     def is_settled():
         info = oracle.stream_info(cluster, "S")
@@ -74,8 +71,9 @@ def test_the_advice_brings_back_a_missing_replica(make_cluster, apps, nats_cli, 
         current = [one for one in group.get("replicas") or () if one["current"]]
         return group.get("leader") and not group.get("desired") and len(current) + 1 == info["config"]["num_replicas"]
 
-    for command in re.findall(r"nats (stream edit [^;]+)", remedy):
-        nats_cli.run(cluster, *shlex.split(command), "--force")
+    for command in commands(finding["remedy"]):
+        operator.run(command)
         wait_for(is_settled, 60, command)
     kit.until_placed(cluster, "S", 3)
+    operator.wait_gone("stream_missing_replicas", "consumer_missing_replicas")
     assert app.lost("S") == []

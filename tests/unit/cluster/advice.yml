@@ -9,6 +9,7 @@ backup_missing:
 backup_old:
   backup: findings/test_advice_for_losses.py::test_old_backups_of_an_idle_stream
 consumer_missing_replicas:
+  nats stream edit: runbooks/test_renamed_cluster.py::test_the_advice_brings_back_a_missing_replica
   step-down: cluster/test_advice.py::test_an_older_server_leads_a_stream
 consumer_moving:
   step-down: cluster/test_advice.py::test_an_older_server_leads_a_stream
@@ -74,6 +75,7 @@ stream_missing:
   nats stream rm: cluster/test_unplaced.py::test_the_last_server_of_a_stream_is_removed
   restore: cluster/test_unplaced.py::test_the_last_server_of_a_stream_is_removed
 stream_missing_replicas:
+  nats stream edit: runbooks/test_renamed_cluster.py::test_the_advice_brings_back_a_missing_replica
   step-down: cluster/test_advice.py::test_an_older_server_leads_a_stream
 stream_moving:
   step-down: cluster/test_advice.py::test_an_older_server_leads_a_stream

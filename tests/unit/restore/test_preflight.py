@@ -21,6 +21,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflig
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.consumers import (
     ConsumerCheck,
     ServerLimits,
+    overlapping_workers,
     with_fitting_consumers,
 )
 
@@ -244,3 +245,21 @@ def test_consumers_get_replicas_that_have_a_tier():
         for tiers in ({3}, {1, 3})
     ]
     assert [[one.config["num_replicas"] for one in each.consumers] for each in found] == [[0, 3, 3], [0, 1, 3]]
+
+
+@pytest.mark.parametrize(
+    ("filters", "left_out"),
+    [
+        ({"a": ["q.a.>"], "b": ["q.b.>"], "c": ["q.a"]}, {}),
+        ({"a": ["q.*"], "b": ["q.b"]}, {"a": ["b"]}),
+        ({"a": ["q.a"], "b": [], "c": ["r.c"]}, {"b": ["a", "c"]}),
+        ({"a": ["*.x"], "b": ["q.*"], "c": ["r.y"]}, {"b": ["a"]}),
+        ({"a": ["q.a"], "b": ["q.a", "q.c"], "c": ["q.c"]}, {"b": ["a", "c"]}),
+        ({"a": ["q"], "b": ["q"], "c": ["q"]}, {"c": ["a", "b"], "b": ["a"]}),
+    ],
+)
+def test_the_worker_with_the_most_overlaps_is_left_out(filters, left_out):
+    consumers = [(name, {"durable_name": name, "filter_subjects": own}) for name, own in filters.items()]
+    assert overlapping_workers({"retention": "workqueue"}, consumers) == left_out
+    assert overlapping_workers({"retention": "workqueue"}, consumers[::-1]) == left_out
+    assert overlapping_workers({"retention": "interest"}, consumers) == {}

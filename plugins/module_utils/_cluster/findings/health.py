@@ -342,9 +342,9 @@ def _make_replicas(picture: Picture, stream: Stream, item: Item) -> str:
         return held_up or wait
     edit = f"nats stream edit {shlex.quote(stream.name)}"
     return (
-        f"{wait} If the cluster was renamed after the stream was created, no replica is added until you run, one at a "
-        f"time: {edit} --replicas {len(stream.group.peers)}; {edit} --cluster {shlex.quote(stream.cluster)}; "
-        f"{edit} --replicas {stream.group.wanted}"
+        f"{wait} If the cluster was renamed after the stream was created, no replica is added. Then run {edit} "
+        f"--replicas {len(stream.group.peers)}, then {edit} --cluster {shlex.quote(stream.cluster)}, and then {edit} "
+        f"--replicas {stream.group.wanted}. Let each change finish first."
     )
 
 
