@@ -59,7 +59,11 @@ class Resolver:
         responses = await _gather_json(self.connection, UPDATE, len(self.servers), jwt.token.encode())
         for one in responses.values():
             if one.get("error"):
-                return f"Server {one['server']['name']} rejected the account JWT: {one['error'].get('description')}."
+                # From 2.15.4 on, that includes a JWT that is older than the deletion of its account.
+                return (
+                    f"Server {one['server']['name']} rejected the account JWT: {one['error'].get('description')}. "
+                    "Issue a new one with the operator's keys, and push it."
+                )
         if silent := [name for server, name in self.servers.items() if server not in responses]:
             return f"{listing(silent)} did not acknowledge the account JWT."
         stored = await _lookup(self.connection, jwt.subject, self.full)

@@ -126,7 +126,7 @@ def test_post_quantum_tenants_come_back_under_their_ids(make_server, tmp_path):
     site.file("shop").rename(site.file("renamed"))
     site.rebuild()
     ran = ok(books.run("cluster_loss", **CONFIRM))
-    assert sorted(planned(ran, "push JWT")) == ["SYS", "shop"]
+    assert list(planned(ran, "push JWT")) == ["shop"]
     assert (site.stored(shop), site.messages(shop), site.admitted(fired)) == ([shop.jwt], shop.sent, 0)
     ok(books.run("backup"))
     assert [one.name for one in books.repository.iterdir() if not one.name.startswith(".")] == ["shop"]
@@ -165,7 +165,9 @@ def test_no_tenant_blocks_the_others_and_a_rerun_finishes(site, books):
     site.file("garbled").write_text("<html>")
     site.push(every["lapsed"], exp=int(time.time()) - 5)
     shutil.rmtree(books.repository / ".cluster")
-    site.push(every["foreign"], issuer=make_key("operator"))
+    # From 2.15.4 on, servers reject such a push. They still keep a JWT whose signing key was withdrawn.
+    foreign = site.sign(every["foreign"], issuer=make_key("operator"))
+    (site.servers.root / "resolver" / f"{every['foreign'].id}.jwt").write_text(foreign)
     site.publish(every["good"], 2)
     results = {one["object"]: one for one in failed(books.run("backup")).report["results"]}
     assert [results[one]["status"] for one in ("good", "garbled", "expired")] == ["done", "failed", "failed"]
