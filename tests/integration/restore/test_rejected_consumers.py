@@ -105,7 +105,7 @@ def test_a_drill_names_the_consumer(saved, server_version):
 def test_the_warning_can_stop_the_restore(make_server, saved):
     server = make_server()
     done = rounds.restore_stream(server, saved / "Q", replicas=1, critical_warnings=["consumer_missing"], ok=False)
-    assert (done["changed"], oracle.stream_names(server)) == (False, [])
+    assert (named(done), done["changed"], oracle.stream_names(server)) == (["print"], False, [])
 
 
 @pytest.mark.parametrize("version", PATCHES)
