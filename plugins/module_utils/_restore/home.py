@@ -91,7 +91,8 @@ async def find_home(js: JetStream, config: Json, live: StreamInfo | None, manife
 
 async def _toward(js: JetStream, config: Json, cluster: str) -> Home:
     home, name, servers = Home(target=cluster, expected=cluster), config["name"], js.servers
-    if servers.found and len(servers.fitting(home.placement(config))) < replicas_of(config):
+    # A majority can suffice. If that cluster refuses, the restore goes to another.
+    if servers.found and len(servers.fitting(home.placement(config))) <= replicas_of(config) // 2:
         return Home(notes=(_differs(name, cluster, "that cluster has too few suitable servers online"),))
     if {one.cluster for one in servers.found.values() if one.fits(_placement(config))} == {cluster}:
         return Home(expected=cluster)

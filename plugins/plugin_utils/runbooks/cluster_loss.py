@@ -239,9 +239,14 @@ def _sources(facts: Facts) -> list[Source]:
 def _unplaceable(picture: Picture, backups: t.Sequence[SourceBackup], options: Json) -> str:
     """Why the target has too few servers for these backups, or too few with their tags; empty if it has enough."""
     servers = _servers(picture)
+    dead = len(cluster.dead_members(picture)) if picture.get("meta") else 0
+
+    def needed(one: SourceBackup) -> int:
+        """Members that are down can get a minority of the replicas."""
+        return max(_replicas(one, options) - dead, _replicas(one, options) // 2 + 1)
+
     most = max(_replicas(one, options) for one in backups)
-    if most > len(servers):
-        wanting = text.listing(_label(one) for one in backups if _replicas(one, options) > len(servers))
+    if wanting := text.listing(_label(one) for one in backups if needed(one) > len(servers)):
         return (
             f"restoring {wanting} requires {most} servers, but only {len(servers)} responded. Start more servers, or "
             f"set cluster_loss_options.replicas to {len(servers)} and raise the replica count later."
@@ -249,7 +254,7 @@ def _unplaceable(picture: Picture, backups: t.Sequence[SourceBackup], options: J
     for one in () if "placement" in options else backups:
         tags = set((one["config"].get("placement") or {}).get("tags") or ())
         fitting = [server for server in servers if _has_tags(server, tags)]
-        if len(fitting) < _replicas(one, options):
+        if len(fitting) < needed(one):
             return (
                 f"{_label(one)} requires {text.count(_replicas(one, options), 'server')} tagged "
                 f"{', '.join(sorted(tags))}, but the target has {len(fitting)}. Tag the servers, or set "

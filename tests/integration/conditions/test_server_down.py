@@ -9,19 +9,20 @@ import pytest
 
 from chaos.driver import drive
 from integration import rounds
+from integration.runbook import Runbooks
 from servers import oracle
 
 pytestmark = pytest.mark.timeout(600)
 JOBS = [str(number).encode() for number in range(20)]
 
 
-def backed_up(cluster, path, names=("S",), **config):
+def backed_up(cluster, path, names=("S",), *, sets=False, **config):
     for name in names:
         rounds.create_stream(cluster, name, num_replicas=3, **config)
         rounds.create_consumers(cluster, name, ["worker"])
         rounds.publish(cluster, f"{name}.a", *JOBS)
     cluster.settle()
-    rounds.backup_account(cluster, path)
+    rounds.backup_account(cluster, path, sets=sets)
     return {name: oracle.fetch(cluster, name) for name in names}
 
 
@@ -101,3 +102,21 @@ def test_a_server_that_stops_after_the_old_stream_is_deleted(make_cluster, tmp_p
     assert not result.get("failed"), result["msg"]
     assert [(one["field"], one["backup"], one["stream"]) for one in result["relaxed"]] == [("num_replicas", 3, 1)]
     assert oracle.fetch(cluster, "S") == saved
+
+
+@pytest.mark.min_server("2.12")
+@pytest.mark.parametrize(
+    ("runbook", "variables"),
+    [("restore", {"restore_account": "APP"}), ("cluster_loss", {"cluster_loss_confirm": "C1"})],
+)
+def test_runbooks(make_cluster, tmp_path, runbook, variables):
+    cluster = make_cluster()
+    runbooks = Runbooks(cluster, tmp_path, jetstream_ignore_accounts=["OTHER"])
+    saved = backed_up(cluster, runbooks.repository / "APP", sets=True)["S"]
+    rounds.delete_all(cluster)
+    down = follower(cluster)
+    down.stop()
+    ran = runbooks.run(runbook, **variables)
+    assert ran.report["outcome"] == "done", ran.output
+    assert any(f"{down.name} is offline" in one for one in ran.report["warnings"]), ran.output
+    assert (oracle.fetch(cluster, "S"), oracle.stream_info(cluster, "S")["config"]["num_replicas"]) == (saved, 3)
