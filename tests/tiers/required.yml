@@ -147,6 +147,8 @@ ci:
   - integration/backup/test_jetstream_backup_merge.py::test_a_backup_of_the_cli[2.15.4-V2-V1]
   - integration/reading/test_filtered_restores.py::test_without_the_library_only_unicode_classes_are_refused
   - integration/reading/test_payload_patterns.py::test_random_patterns
+  - integration/connection/test_post_quantum.py
+  - integration/connection/test_reported_reservations.py::test_in_memory
   # Clusters and sites.
   - integration/findings/test_stalled_sourcing.py
   - integration/cluster/test_stale_survivor.py

@@ -8,7 +8,7 @@ import re
 from tools.checkout import ROOT
 
 
-def test_the_collection_hashes_with_sha256():
+def test_the_collection_hashes_with_sha2():
     used = {
         (path.name, name)
         for folder in ("plugins", "extensions/eda")
@@ -16,4 +16,4 @@ def test_the_collection_hashes_with_sha256():
         for name in re.findall(r"(?:hashlib\.|from hashlib import )([a-z]\w+)", path.read_text(encoding="utf-8"))
     }
     # S3 gets its MD5 checksum only where Python computes it.
-    assert {one for one in used if one[1] != "sha256"} == {("s3.py", "md5")}
+    assert {one for one in used if one[1] not in ("sha256", "sha384", "sha512")} == {("s3.py", "md5")}

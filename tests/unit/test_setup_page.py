@@ -72,7 +72,7 @@ def test_every_library_is_listed():
     for path in files("roles/*/tasks/*.yml", "playbooks/*.yml"):
         used |= set(re.findall(r"^[ -]*(\w+\.\w+)\.\w+:", path.read_text(encoding="utf-8"), re.MULTILINE))
     # These are started through a variable, or by somebody else.
-    indirect = {"nats-server", "kubernetes", "kubernetes.core", "ansible-rulebook"}
+    indirect = {"nats-server", "kubernetes", "kubernetes.core", "ansible-rulebook", "systemctl"}
     assert first_cells("Libraries") == used - {"ansible.builtin", "natsops.jetstream"} | indirect
 
 

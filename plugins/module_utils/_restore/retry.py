@@ -70,19 +70,8 @@ class Retries:
                 raise
             await self._start_over(lost, js, job)
         except NatsError:
-            if exc.err_code == NO_PEERS and execution and execution.phase is Phase.SEND and execution.home.target:
-                execution.home = Home()  # another cluster is better than none
+            if isinstance(exc, ApiError) and execution and await _place_otherwise(exc, js, job, execution):
                 return Phase.SEND
-            if exc.err_code == NO_PEERS and execution and execution.phase is Phase.SEND and not lacks_space(exc):
-                requests = execution.choice.requests
-                deleted = job.replaced.gone or job.rolls_back
-                if not (deleted or is_stale(exc)):
-                    await check_replicas(requests.restore, js)
-                if deleted and requests.may_scale and replicas_of(requests.restore) > 1:
-                    # One replica is better than no stream. The last update reports those that it cannot add.
-                    alone = dataclasses.replace(requests, restore={**requests.restore, "num_replicas": 1})
-                    execution.choice = dataclasses.replace(execution.choice, requests=alone)
-                    return Phase.SEND
             if not (job.rolls_back and self._last_chance):
                 raise
             self._last_chance = False
@@ -200,6 +189,26 @@ class Retries:
             await asyncio.sleep(_PAUSE * (self._sends + 1))
             return True
         return isinstance(exc, MisdirectedError) and self._sends < _SENDS // 2
+
+
+async def _place_otherwise(exc: ApiError, js: JetStream, job: RestoreJob, execution: Execution) -> bool:
+    """Adapt a transfer for which the cluster has found no servers. Returns whether there is another way."""
+    if exc.err_code != NO_PEERS or execution.phase is not Phase.SEND:
+        return False
+    if execution.home.target:
+        execution.home = Home()  # another cluster is better than none
+        return True
+    requests = execution.choice.requests
+    if not (job.replaced.gone or job.rolls_back):
+        if not is_stale(exc):
+            await check_replicas(requests.restore, js)
+        return False
+    if lacks_space(exc) or not requests.may_scale or replicas_of(requests.restore) == 1:
+        return False
+    # One replica is better than no stream. The last update reports those that it cannot add.
+    alone = dataclasses.replace(requests, restore={**requests.restore, "num_replicas": 1})
+    execution.choice = dataclasses.replace(execution.choice, requests=alone)
+    return True
 
 
 def _server_down(stream: str) -> RestoreError:

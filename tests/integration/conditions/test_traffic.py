@@ -79,8 +79,9 @@ def test_a_drill_does_not_capture_its_own_advisories(make_server, tmp_path, subj
     assert result["passed"], result["msg"]
 
 
+# Its configuration cannot be fenced before the private server has decrypted it.
 ENCRYPTED = pytest.mark.xfail(
-    strict=True, reason="the encrypted configuration cannot be fenced before the server starts"
+    strict=True, raises=AssertionError, reason="The salvage of an encrypted stream that captures advisories"
 )
 
 

@@ -76,7 +76,7 @@ async def _probe(js: JetStream, like: Json) -> float:
     needed = (f"{js.prefix}.STREAM.RESTORE.{name}", f"$JS.SNAPSHOT.RESTORE.{name}.x")
     if not (may_create(js, name) and all(may_publish(js.permissions, one) for one in needed)):
         return 0
-    config = {"name": name, "storage": "file", "subjects": [name], "metadata": {MARKER: name}}
+    config: Json = {"name": name, "storage": "file", "subjects": [name], "metadata": {MARKER: name}}
     config.update(placement=like.get("placement"), max_bytes=_PROBE_BYTES if reserved_by(like) else -1)
     try:
         subject = await js.restore(name, {"config": config, "state": {}}, timeout=js.connection.options.request_timeout)
