@@ -59,6 +59,7 @@ _RESET_AGAIN = (0.25, 1.0)
 _TRANSFERS = ("STREAM.SNAPSHOT.", "STREAM.RESTORE.")
 # Seconds to wait for a new meta leader after the loss of a server.
 _ELECTION = 30.0
+_CATCH_UP = 180.0
 # How often the server is asked whose user this is. With busy processors, a leaf node is faster in one of ten times.
 _USER_ASKS = 20
 # Seconds after which an error is believed that a lagging server would also give. See `_may_lag`.
@@ -236,12 +237,20 @@ class JetStream:
                 return await self._send(subject, request, timeout, what)
             except ApiError as exc:
                 waited = time.monotonic() - began
-                if exc.error == "no_quorum" and waited >= self.election_timeout:
+                if exc.error != "no_quorum":
+                    if waited >= _LAG or not self._may_lag(subject, exc):
+                        raise
+                elif waited >= max(self.election_timeout, self._catch_up_time(subject)):
                     self.election_timeout = 0  # it is an outage, so other requests need not wait
                     raise
-                if exc.error != "no_quorum" and (waited >= _LAG or not self._may_lag(subject, exc)):
-                    raise
             await asyncio.sleep(0.2)
+
+    def _catch_up_time(self, subject: str) -> float:
+        """Seconds for which a stream that this run has restored can be without a leader.
+
+        With one server down, its quorum needs the other follower, which can be too busy copying the restored data.
+        """
+        return _CATCH_UP if self.servers.degraded and not self.restored.keys().isdisjoint(subject.split(".")) else 0
 
     def _may_lag(self, subject: str, error: ApiError) -> bool:
         """Whether a server may have rejected a request only because it has yet to catch up."""
@@ -262,8 +271,10 @@ class JetStream:
             )
         elif subject.startswith("STREAM."):
             self.link.forget()
-        if self.servers.degraded and timeout is None and _SETTINGS.fullmatch(subject):
-            timeout = max(_ELECTION, self.connection.options.request_timeout)  # the new group may need an election
+        if self.servers.degraded and timeout is None:
+            # A new Raft group needs an election if the cluster has chosen the dead server to lead it.
+            least = _ELECTION if _SETTINGS.fullmatch(subject) else self._catch_up_time(subject) if again else 0
+            timeout = max(least, self.connection.options.request_timeout)
         try:
             message = await self.connection.request(f"{self.prefix}.{subject}", payload, timeout=timeout, again=again)
         except NoRespondersError as exc:

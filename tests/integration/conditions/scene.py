@@ -170,7 +170,8 @@ class Scene(Endpoint):
         def work():
             for name in set(names) & set(oracle.stream_names(self)):
                 oracle.ask(self, f"STREAM.DELETE.{name}")
-            if set(names) & set(oracle.stream_names(self)):
+            replicas = (name for node in self.nodes if node is not self.victim for name in node.streams())
+            if set(names) & {*oracle.stream_names(self), *replicas}:
                 raise oracle.OracleError("still listed")
 
         self.patiently(work, f"the deletion of {names}")
