@@ -118,12 +118,24 @@ class Jobs:
             if differences := self._differences(wanted, names):
                 self.findings.append(f"{kind} {operation}: it succeeds, but {differences}. {done.get('warning_kinds')}")
             return
+        if done["error"] == "consumers_missing" and self._would_lose_consumers(done["msg"]):
+            self.refusals.append(f"{kind} {operation}")
+            return
         self.scene.delete(names)
+        if "max_ha_assets" in done["msg"] and self.scene.refuses_streams():
+            # The CLI can slip through while a restarted server has yet to report its Raft groups.
+            self.refusals.append(f"{kind} {operation}")
+            return
         failure = self._cli("backup", "restore", kind, self.folder / kind)
         saved = {name: self.saved[name] for name in names}
         self._judge(f"{kind} {operation}", done["msg"], failure or self._differences(saved, names))
         if failure:
             self.scene.delete(names)
+
+    def _would_lose_consumers(self, message):
+        """Whether the error names a consumer that only the server which is down has. A deletion would lose it."""
+        listed = self.scene.patiently(lambda: oracle.ask(self.scene, "CONSUMER.NAMES.S")["consumers"], "the consumers")
+        return any(name in message and f"APP > S > {name}" not in _items(self.scene.others) for name in listed)
 
     def drill(self):
         """The CLI's drill is a restore into an empty server."""
@@ -143,7 +155,7 @@ class Jobs:
         scene = self.scene
         names = scene.names()
         before = scene.picture(names)
-        items = _items(scene.endpoint)
+        items = _items(scene.nodes)
         victim = scene.victim = scene.victim or scene.nodes[-1]
         victim.kill()
         accounts = [{"name": name.upper(), **scene.setup.module_options(name)} for name in ("app", "other")]
@@ -154,7 +166,7 @@ class Jobs:
                 self.findings.append(f"peer removal: it succeeds, but {differences}")
             return
         scene.endpoint.wait_meta_leader()
-        lost = items - _items(scene.endpoint)
+        lost = items - _items(scene.others)
         if done.get("lost") and {one["name"] for one in done["lost"]} <= lost:
             self.refusals.append("peer removal")
         else:
@@ -168,9 +180,9 @@ class Jobs:
         return done.stderr if done.returncode else ""
 
 
-def _items(cluster):
-    """The streams and consumers of which a running server has a replica."""
-    streams = [stream for node in cluster.running for stream in node.streams().values()]
+def _items(nodes):
+    """The streams and consumers of which these servers have a replica."""
+    streams = [stream for node in nodes for stream in node.streams().values()]
     consumers = (
         f"APP > {one['name']} > {each['name']}" for one in streams for each in one.get("consumer_detail") or ()
     )

@@ -11,6 +11,7 @@ import itertools
 import os
 import signal
 import threading
+import time
 
 import nats.errors
 
@@ -20,7 +21,7 @@ from servers import bulk, oracle
 from servers.server import Endpoint, wait_for
 
 ADVISORIES = "ADVISORIES"
-_SETTLE, _READ_ALL = 90.0, 1000
+_SETTLE, _STATS, _READ_ALL = 90.0, 31.0, 1000
 
 
 class Scene(Endpoint):
@@ -33,8 +34,12 @@ class Scene(Endpoint):
         self.victim = None
 
     @property
+    def others(self):
+        return [node for node in self.nodes if node is not self.victim]
+
+    @property
     def urls(self):
-        return [node.url for node in self.nodes if node is not self.victim]
+        return [node.url for node in self.others]
 
     def fill(self):
         case = self.case
@@ -170,11 +175,18 @@ class Scene(Endpoint):
         def work():
             for name in set(names) & set(oracle.stream_names(self)):
                 oracle.ask(self, f"STREAM.DELETE.{name}")
-            replicas = (name for node in self.nodes if node is not self.victim for name in node.streams())
+            replicas = (name for node in self.others for name in node.streams())
             if set(names) & {*oracle.stream_names(self), *replicas}:
                 raise oracle.OracleError("still listed")
 
         self.patiently(work, f"the deletion of {names}")
+
+    def refuses_streams(self):
+        """Whether `max_ha_assets` refuses even one replica, once all servers have reported their Raft groups."""
+        time.sleep(_STATS)
+        answer = self.patiently(lambda: oracle.request(self, "STREAM.CREATE.ONE", {"name": "ONE"}), "a stream")
+        self.delete(["ONE"])
+        return "miscellaneous" in answer.get("error", {}).get("description", "")
 
     def purge_half(self):
         def work():
