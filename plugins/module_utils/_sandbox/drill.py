@@ -169,7 +169,7 @@ class DrillRun:
     ) -> Drill:
         js, backup = session.js, drill.backup
         config: Json = {key: None for key in _LEFT_OUT if backup.config.get(key) is not None}
-        if captures_own_traffic(backup.config):
+        if captures_own_traffic(backup.config, (one.config for one in backup.consumers)):
             config.update(subjects=["natsops.drill"], subject_transform=None, republish=None)
         if not js.line.writes_v2:
             # Older servers cannot restore streams into memory.

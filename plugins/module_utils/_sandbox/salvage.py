@@ -422,21 +422,25 @@ def _copy_configurations(root: str, copy: str, streams: t.Sequence[Stored]) -> N
 
 
 def prepare_copy(path: str, stream: str, consumers: t.Iterable[str]) -> None:
-    """Set the replicas of a stream to 1, and fence it if it would capture advisories. `path`: of the copied stream.
+    """Set the replicas of a stream to 1, and fence it if it would capture own traffic. `path`: of the copy.
 
     Its replicated consumers get as many replicas as the stream has, so also after a restore with more.
 
-    Raises OSError, and ValueError if a configuration cannot be read.
+    Raises OSError, and ValueError if the stream's configuration cannot be read.
     """
     config = _configuration(path)
     replicated = replicas_of(config) > 1
-    if replicated or captures_own_traffic(config):
-        fenced = SALVAGING.close(config) if captures_own_traffic(config) else config
-        _configure(path, stream, {**fenced, "num_replicas": 1})
-    for name in consumers if replicated else ():
-        directory = os.path.join(path, "obs", name)
-        if replicas_of(config := _configuration(directory)) > 1:
-            _configure(directory, f"{stream}/{name}", {**config, "num_replicas": 0})
+    readable: dict[str, Json] = {}
+    for name in consumers:
+        # A damaged consumer must not keep the stream from loading.
+        with contextlib.suppress(ValueError, TypeError, FileNotFoundError):
+            readable[name] = _configuration(os.path.join(path, "obs", name))
+    captures = captures_own_traffic(config, readable.values())
+    if replicated or captures:
+        _configure(path, stream, {**(SALVAGING.close(config) if captures else config), "num_replicas": 1})
+    for name, own in readable.items():
+        if replicated and replicas_of(own) > 1:
+            _configure(os.path.join(path, "obs", name), f"{stream}/{name}", {**own, "num_replicas": 0})
 
 
 def _configuration(path: str) -> Json:

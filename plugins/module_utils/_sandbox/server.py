@@ -454,6 +454,7 @@ class ServerError(Exception):
             self.error = error
 
 
-def captures_own_traffic(config: Json) -> bool:
-    """Whether a stream would store what a private server and its client publish, such as advisories."""
-    return any(overlaps(one, own) for one in config.get("subjects") or () for own in _OWN_TRAFFIC)
+def captures_own_traffic(config: Json, consumers: t.Iterable[Json]) -> bool:
+    """Whether a stream would store what a private server and its client publish: advisories, or its own deliveries."""
+    traffic = (*_OWN_TRAFFIC, *(one["deliver_subject"] for one in consumers if one.get("deliver_subject")))
+    return any(overlaps(one, own) for one in config.get("subjects") or () for own in traffic)
