@@ -191,6 +191,11 @@ class Line:
         return self.versions[-1] >= (2, 12, 0)
 
     @property
+    def rejects_overlapping_filters(self) -> bool:
+        """No two filters of one consumer may share a subject. Other versions only reject one that covers another."""
+        return any((2, 10, 14) <= one < (2, 12, 5) for one in self.versions)
+
+    @property
     def copies_stall(self) -> bool:
         """A copy stops until another server leads, if a message arrives while it goes from one replica to more."""
         return self.version < (2, 15, 0)

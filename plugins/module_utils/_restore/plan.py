@@ -14,7 +14,6 @@ from .._base.notes import Note
 from .._nats.account_limits import tiers_of
 from .._nats.api import JetStream
 from .._nats.fence import FENCED, unfenced_config
-from .._nats.hops import is_far
 from .._nats.metadata import has_note
 from .._nats.model import ConsumerInfo, Listing, StreamInfo
 from .._nats.subjects import check_stream_name
@@ -39,7 +38,7 @@ from .origins.sources import same_but_starts, sourced
 from .outcome import with_outcome
 from .preflight import checks
 from .preflight.capacity import NoSpaceError
-from .preflight.consumers import ConsumerCheck, ask_limits, of_clients, with_fitting_consumers
+from .preflight.consumers import ask_limits, with_fitting_consumers
 from .preflight.relax import possible_config
 from .preflight.requests import capacity_for, choose_requests, notes_on_unproven, plain_requests, plan_rollback
 from .preflight.trial import ask_if_restorable
@@ -171,10 +170,9 @@ async def _checked(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
     await checks.check_replicas(config, js, checks.known_members(js, job.backup, target.streams.items))
     checks.check_subjects(config, target.streams.items)
     plan = dataclasses.replace(plan, choice=await choose_requests(js, job, plan))
-    allow = capacity_for(js, job, plan.existing).allowance(config)
-    ConsumerCheck(config, allow, target.limits, counted=not (js.clustered or is_far(js))).check(
-        of_clients(backup.consumers)
-    )
+    capacity = capacity_for(js, job, plan.existing)
+    allow = capacity.allowance(config)
+    capacity.check_consumers(config, backup.consumers)
     await checks.check_message_size(backup, js)
     if plan.existing is not None:
         await ask_if_restorable(js, plan.choice.requests)

@@ -5,11 +5,14 @@
 
 from __future__ import annotations
 
+import os
+import signal
+
 import pytest
 
 from integration import rounds
 from integration.restore.quotas import run_restore
-from servers import oracle
+from servers import oracle, wait_for
 from servers.ansible import run_module
 from servers.binaries import LINES, PATCHES, nats_server
 from servers.cluster import Cluster
@@ -187,3 +190,54 @@ def test_a_setting_that_only_another_version_accepts(make_server, tmp_path, sour
     assert (list(oracle.consumers(new, "Q")), oracle.fetch(new, "Q")) == (["reader"], oracle.fetch(old, "Q"))
     assert bool(rounds.warned(done, "consumer_changed", cause="declaration_fails")) == changed
     assert not rounds.restore_stream(new, tmp_path / "Q")["changed"]
+
+
+@pytest.mark.parametrize("retention", ["limits", "interest", "workqueue"])
+@pytest.mark.parametrize("target", ["2.10.29", "2.11.17", "2.12.15"])
+def test_a_consumer_whose_own_filters_overlap(make_server, tmp_path, target, retention):
+    old, new = make_server(version="2.15.4"), make_server(version=target)
+    rounds.create_stream(old, "Q", retention=retention)
+    declare(old, "both", filter_subjects=["Q.eu.*", "Q.*.paid"])
+    declare(old, "other", filter_subject="Q.other")
+    for subject in ("eu.new", "eu.paid", "us.paid", "other", "eu.new"):
+        rounds.publish(old, f"Q.{subject}", subject.encode())
+    rounds.take(old, "Q", "both", 1)
+    rounds.wait_messages(old, "Q", 5 if retention == "limits" else 4)
+    rounds.backup_stream(old, tmp_path / "Q", "Q")
+    done = rounds.restore_stream(new, tmp_path / "Q")
+    assert not rounds.restore_stream(new, tmp_path / "Q")["changed"]
+    new.restart()
+    assert oracle.fetch(new, "Q") == oracle.fetch(old, "Q")
+    codes = [one["code"] for one in done["warning_details"] if one["consumer"] == "both"]
+    if target != "2.12.15" and retention != "interest":
+        assert (codes, list(oracle.consumers(new, "Q"))) == (["consumer_missing"], ["other"])
+    else:
+        assert codes == ([] if target == "2.12.15" else ["consumer_changed"])
+        assert [seq for seq, _times in rounds.take(new, "Q", "both", 3)] == [2, 3, 5]
+
+
+@pytest.mark.parametrize("version", ["2.11.17", "2.15.4"])
+@pytest.mark.parametrize(("limit", "lowered"), [("max_ack_pending", 100), ("max_consumers", 1)])
+def test_a_lowered_limit_would_prevent_the_rollback(make_server, tmp_path, version, limit, lowered):
+    server = make_server(version=version, accounts={"APP": {"jetstream": {"max_consumers": 10}}})
+    rounds.create_stream(server, "Q")
+    rounds.publish(server, "Q.a", b"saved")
+    rounds.backup_stream(server, tmp_path / "Q", "Q")
+    rounds.publish(server, "Q.a", b"later")
+    rounds.create_consumers(server, "Q", ["a", "b"], max_ack_pending=500)
+    server.setup.options.extra["accounts"] = {"APP": {"jetstream": {limit: lowered}}}
+    server.write_config()
+    # A restart would drop the consumers.
+    os.kill(server.pid, signal.SIGHUP)
+    wait_for(lambda: "Reloaded server configuration" in server.log(), 10, "the reload")
+    before = oracle.fetch(server, "Q"), sorted(oracle.consumers(server, "Q"))
+    assert before[1] == ["a", "b"]
+    options = {**server.connection(), "path": str(tmp_path / "Q"), "safety_path": str(tmp_path / "safety")}
+    options |= {"on_conflict": "replace"}
+    done = run_restore(options, breaks=True)
+    assert done.get("now") == "old stream", done["msg"]
+    assert (oracle.fetch(server, "Q"), sorted(oracle.consumers(server, "Q"))) == before
+    words = ("rollback", "2 consumers" if limit == "max_consumers" else "max_ack_pending is 500", "safety_backup")
+    assert all(word in done["msg"] for word in words), done["msg"]
+    assert run_module("jetstream_stream_restore", options, check=True)["msg"] == done["msg"]
+    assert not run_restore({**options, "safety_backup": False}, breaks=False).get("failed")

@@ -32,6 +32,7 @@ from ..._restore.model import Choice, RestoreOptions, Target
 from ..._restore.plan import look_at_target
 from ..._restore.preflight import checks
 from ..._restore.preflight.capacity import Capacity, NoSpaceError
+from ..._restore.preflight.consumers import ConsumerLimitError
 from ..._restore.preflight.permissions import require_rights
 from ..._restore.preflight.sizing import Consumers
 from ..._restore.preflight.trial import ask_once, try_with_probe
@@ -128,9 +129,9 @@ async def _plan_rollback(capacity: Capacity, live: StreamInfo, consumers: Consum
         if restored is not None:
             await capacity.way_back(live, consumers, restored)
         return await capacity.way_back(live, consumers, live.config)
-    except NoSpaceError as exc:
-        text = f"cannot recreate it, because the restore would fail: {exc.refusal.reason}."
-        remedy = f"Raise {exc.refusal.shortage} for the duration of this run."
+    except (NoSpaceError, ConsumerLimitError) as exc:
+        text = f"cannot recreate it, because the restore would fail: {exc.reason}."
+        remedy = f"Raise {exc.shortage} for the duration of this run."
         raise refused(live.name, f"{text} {remedy}", error=exc.error) from exc
 
 

@@ -22,9 +22,11 @@ from ..._nats.account_limits import (
     unlisted_bytes,
 )
 from ..._nats.api import JetStream
-from ..._nats.model import Json, StreamInfo, StreamState
+from ..._nats.hops import is_far
+from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from ..._nats.space import NO_PEERS, STALE_STATS
 from ..._repository.errors import RestoreError
+from ..._repository.manifest import ConsumerRecord
 from ..model import Choice, Target
 from .consumers import ConsumerCheck, of_clients
 from .relax import TRIALS, Requests
@@ -59,7 +61,7 @@ class NoSpaceError(RestoreError):
             error=refusal.error,
             err_code=refusal.err_code,
         )
-        self.refusal = refusal
+        self.reason, self.shortage = refusal.reason, refusal.shortage
 
 
 class Capacity:
@@ -111,8 +113,15 @@ class Capacity:
             return unproven
         raise NoSpaceError(name, min(refusals, key=lambda one: one[0])[1])
 
+    def check_consumers(self, config: Json, consumers: t.Iterable[ConsumerInfo | ConsumerRecord]) -> None:
+        """Raise ConsumerLimitError if a limit rejects the consumers that a restore as `config` brings along."""
+        counted = not (self._js.clustered or is_far(self._js))
+        ConsumerCheck(config, self.allowance(config), self._target.limits, counted=counted).check(of_clients(consumers))
+
     async def way_back(self, old: StreamInfo, consumers: Consumers, config: Json) -> Choice:
         """How a backup of the stream `old`, which is not made yet, would return as `config`. Raises RestoreError."""
+        # Live consumers outlast a limit that was lowered after their creation, but not a restore.
+        self.check_consumers(config, consumers)
         line, memory = self._js.line, in_memory(config)
         v2 = line.writes_v2 and (line.certain or memory)
         forms = [("V2", config)] * v2 + [("V1", {**config, "storage": "file"})] * (not (v2 and memory))

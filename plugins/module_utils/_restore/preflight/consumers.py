@@ -82,6 +82,14 @@ def of_clients(consumers: t.Iterable[ConsumerInfo | ConsumerRecord]) -> list[tup
     return [(one.name, one.config) for one in consumers if not (one.config.get("sourcing") or one.config.get("direct"))]
 
 
+class ConsumerLimitError(RestoreError):
+    """A limit rejects the consumers of a stream. `reason` names it."""
+
+    def __init__(self, stream: str, reason: str, error: str, err_code: int) -> None:
+        super().__init__(f"Cannot restore stream {stream}: {reason}. Raise the limit.", error=error, err_code=err_code)
+        self.reason, self.shortage = reason, "that limit"
+
+
 class ConsumerCheck:
     """Compares consumers with the limits of the account (`allow`), the stream (`config`) and the server."""
 
@@ -93,15 +101,11 @@ class ConsumerCheck:
         self._counted = counted
 
     def check(self, consumers: t.Sequence[tuple[str, Json]]) -> None:
-        """Raise RestoreError that names the first consumer that the server would refuse."""
+        """Raise ConsumerLimitError that names the first consumer that the server would refuse."""
         most = int(self._allow.limits.get("max_consumers") or -1)
         if self._counted and 0 < most < len(consumers):
-            raise RestoreError(
-                f"Cannot restore stream {self._stream}: the backup has {len(consumers)} consumers, but the account "
-                f"allows only {most} per stream. Raise the account's max_consumers limit.",
-                error="maximum_consumers_limit",
-                err_code=10026,
-            )
+            reason = f"it has {len(consumers)} consumers, but the account's max_consumers allows only {most} per stream"
+            raise ConsumerLimitError(self._stream, reason, "maximum_consumers_limit", 10026)
         for name, config in consumers:
             self._one(name, config)
 
@@ -126,11 +130,8 @@ class ConsumerCheck:
             )
 
     def _refuse(self, name: str, reason: str, code: int) -> None:
-        raise RestoreError(
-            f"stream {self._stream}: the server would reject consumer {name}, because {reason}. Raise the limit.",
-            error="consumer_refused",
-            err_code=code,
-        )
+        reason = f"the server would reject consumer {name}, because {reason}"
+        raise ConsumerLimitError(self._stream, reason, "consumer_refused", code)
 
 
 # ------------------------------------------------------------
@@ -152,6 +153,11 @@ def with_fitting_consumers(
     records, notes, redefined = [], notes_on_overlaps(stream, left_out), backup.redefined or bool(left_out)
     for record in (one for one in backup.consumers if one.name not in left_out):
         changes = _refused_settings(record.config, line)
+        if "filter_subjects" in changes and config.get("retention") != "interest":
+            # Wider filters deliver foreign subjects. Only an interest stream needs the consumer to keep its messages.
+            notes.append(_filters_rejected(stream, record))
+            redefined = True
+            continue
         redefined |= bool(changes)
         notes += [_changed(stream, record, f"{key} {value}", "value") for key, value in changes.items() if value]
         own = int(record.config.get("num_replicas") or 0)
@@ -181,8 +187,33 @@ def _refused_settings(consumer: Json, line: Line) -> Json:
             found["ack_wait"] = _ACK_WAIT
         if any(one < 0 for one in consumer.get("backoff") or ()):
             found["backoff"] = [_ACK_WAIT if one < 0 else one for one in consumer["backoff"]]
+    if line.rejects_overlapping_filters:
+        filters = filters_of(consumer)
+        if len(disjoint := _disjoint(filters)) < len(filters):
+            found["filter_subjects"] = disjoint
     slow = consumer.get("ack_policy") == "flow_control" and int(consumer.get("idle_heartbeat") or 0) > SECOND
     return {**found, "idle_heartbeat": SECOND} if slow and not line.allows_slow_heartbeats else found
+
+
+def _disjoint(filters: t.Iterable[str]) -> list[str]:
+    """The filters, with those that overlap replaced by one that covers them."""
+    found: list[str] = []
+    for subject in filters:
+        while rival := next((one for one in found if overlaps(one, subject)), None):
+            found.remove(rival)
+            pairs = zip(subject.split("."), rival.split("."))
+            subject = ".".join(">" if ">" in pair else pair[0] if pair[0] == pair[1] else "*" for pair in pairs)
+        found.append(subject)
+    return found
+
+
+def _filters_rejected(stream: str, record: ConsumerRecord) -> Note:
+    text = (
+        f"consumer {stream} > {record.name} is not restored: its filters {listing(filters_of(record.config))} overlap, "
+        "which servers before 2.12.5 reject. Its unacknowledged messages stay in the stream. Recreate it with filters "
+        "that share no subject, or restore to a newer server."
+    )
+    return Note("consumer_missing", text, cause="filter_overlap", stream=stream, consumer=record.name)
 
 
 def _changed(stream: str, record: ConsumerRecord, setting: str, what: str) -> Note:

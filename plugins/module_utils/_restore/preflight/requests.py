@@ -23,6 +23,7 @@ from ..job import RestoreJob
 from ..model import Action, Choice, Plan
 from ..selective import accepts_v2
 from .capacity import Capacity, Load, NoSpaceError
+from .consumers import ConsumerLimitError
 from .relax import Requests, keep_publishers_out, keep_readers_out, relax
 from .server_space import is_single
 from .sizing import resized, written
@@ -110,7 +111,7 @@ async def plan_rollback(
         return None
     try:
         return await capacity_for(js, job, old).way_back(old, consumers, old.config)
-    except NoSpaceError as exc:
+    except (NoSpaceError, ConsumerLimitError) as exc:
         without = (
             ""
             if merges
@@ -118,7 +119,7 @@ async def plan_rollback(
         )
         raise RestoreError(
             f"Cannot {'merge' if merges else 'replace'} stream {old.name}, because a rollback after a failure would "
-            f"be impossible: {exc.refusal.reason}. The stream is unchanged. Raise {exc.refusal.shortage} for the "
+            f"be impossible: {exc.reason}. The stream is unchanged. Raise {exc.shortage} for the "
             f"duration of the restore.{without}",
             error=exc.error,
             err_code=exc.err_code,
