@@ -27,13 +27,16 @@
           loop_control:
             label: "{{ item.path }}"
 
-        - name: Stage a Python that uses the proxy
+        # Python runs this file at its start, whichever interpreter the inventory or an extra variable selects.
+        - name: Stage the proxy settings for Python
           ansible.builtin.copy:
             content: |
-              #!/bin/sh
-              exec {{ __backup_host_with_proxy }} {{ __backup_host_python.stdout_lines.0 | quote }} "$@"
-            dest: "{{ __backup_host_with_proxy }}-python"
-            mode: "0700"
+              import os, subprocess
+              variables = subprocess.check_output([{{ __backup_host_with_proxy | to_json }}, "env", "-0"]).split(b"\0")
+              os.environb.clear()
+              os.environb.update(one.split(b"=", 1) for one in variables if one)
+            dest: "{{ __backup_host_download }}/sitecustomize.py"
+            mode: "0600"
           when: __backup_host_with_proxy is truthy
 
         - name: Download nats-server and verify its checksum
@@ -42,8 +45,7 @@
             checksum: "{{ backup_host_server_checksum }}"
             dest: "{{ __backup_host_download }}/nats-server{{ __backup_host_suffix }}"
             mode: "0600"
-          vars:
-            ansible_python_interpreter: "{{ __backup_host_with_proxy ~ '-python' if __backup_host_with_proxy else __backup_host_checked.interpreter }}"
+          environment: "{{ {'PYTHONPATH': __backup_host_download} if __backup_host_with_proxy else {} }}"
           register: __backup_host_downloaded
           # The URL may have a login or a token.
           no_log: true

@@ -12,7 +12,7 @@ import pytest
 from integration import rounds
 from integration.hosts.kit import Controller, installation
 from servers import nats_server, wait_for
-from servers.host import Host
+from servers.host import PYTHON, Host
 from servers.receivers import RefusingProxy, receiver
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
@@ -49,7 +49,9 @@ def test_downloads_use_the_proxy_of_the_jobs(make_server, tmp_path):
             "backup_host_requirements": [f"--index-url https://{outside}/simple"],
         }
         for proxy.status, failed in ((407, "The download failed"), (200, "No matching distribution")):
-            failure = controller.run(code=2).output.rpartition("\nfatal: ")[2]
+            # An extra variable overrides every interpreter that a task sets.
+            output = controller.run("-e", f"ansible_python_interpreter={PYTHON}", code=2).output
+            failure = output.rpartition("\nfatal: ")[2]
             assert all(word in failure for word in (failed, f"the proxy {address}", "407")), failure
         login = f"Basic {base64.b64encode(b'user:t0ken').decode()}"
         assert set(proxy.taken) == {(f"http://{outside}/nats-server", login), (outside, login)}
