@@ -174,6 +174,7 @@ degraded:
   description:
     - Streams and consumers that remain degraded, because no server can host their replicas or other servers are also
       down.
+    - This includes those that are assigned no new replica within 30 seconds, as in a renamed cluster.
     - During an upgrade to nats-server 2.15, this includes those whose leader runs an older version.
   returned: when planning completed
   type: list

@@ -19,7 +19,7 @@ from .._cluster.accounts import AccountIndex
 from .._cluster.changes import requests
 from .._cluster.changes.plan import Plan, reasons_of
 from .._cluster.changes.removal import only_accepted, plan_removal, plan_stream_removal
-from .._cluster.changes.wait import Progress, Targets, progress, watch_until
+from .._cluster.changes.wait import Progress, Targets, Unassigned, progress, watch_until
 from .._cluster.errors import ClusterError, NotWholeError, RefusedError
 from .._cluster.picture.inventory import Inventory
 from .._cluster.picture.model import Picture, Server, Stream
@@ -247,7 +247,7 @@ async def remove(context: Context) -> Outcome:
             if context.params["wait"] and group.progress(picture, target.peer, {}).pending and not context.check_mode:
                 # An earlier run may have removed it and then ended early. So this run waits in its place.
                 values.update(await wait(changed=False))
-            return outcome(False, (group.not_in_it(picture),))
+            return outcome(False, (group.not_in_it(picture), *left_degraded(values)))
         plan.check()
         values.update(group.values(picture, target.peer))
         if context.check_mode:
@@ -279,9 +279,11 @@ async def _wait_whole(
     """Wait until all replicated items are whole on live members. Returns values of the result. Raises NotWholeError."""
     state: list[Progress] = []
     targets: Targets = {}
+    unassigned = Unassigned(watch.clock)
 
     def done(picture: Picture) -> bool:
-        state[:] = [group.progress(picture, plan.target.peer, targets)]
+        peer = plan.target.peer
+        state[:] = [group.progress(picture, peer, targets).excuse(unassigned.reasons(picture, peer))]
         show_progress(state[0].pending)
         return not state[0].pending and bool(picture.meta and picture.meta.leader)
 

@@ -629,6 +629,7 @@ def conclude(facts: Facts) -> Draft:
     again = {"node_loss_server": server, **({"node_loss_disk": disk} if disk and disk != "unknown" else {})}
     results = _results(facts, server)
     report = drafts.of_recovery("node_loss", facts, again, results, server=server, disk=disk, action=action)
+    report["warnings"] = [*report["warnings"], *_unplanned_shortages(facts)]
     report["details"]["peer"] = cluster.server_of(ran(facts.get("cluster")), server).get("peer")
     if "server" in ran(facts.get("removed")) or action == "restore" or (action == "replace" and recovered):
         repository, older = str(facts.get("repository") or ""), only_older(facts)
@@ -651,6 +652,16 @@ def conclude(facts: Facts) -> Draft:
     comparison.add_to_report(facts, report, again, about=[server], told=told)
     fence.add_to_report(facts, report)
     return report
+
+
+def _unplanned_shortages(facts: Facts) -> Warnings:
+    """Why the removal left streams under-replicated, if the plan has not warned of that."""
+    planned = ran(facts.get("removal")).get("degraded") or ()
+    return [
+        one
+        for one in ran(facts.get("removed")).get("warning_details") or ()
+        if one["cause"] == "degraded" and not one["consumer"] and f"{one['account']} > {one['stream']}" not in planned
+    ]
 
 
 def _outcome(facts: Facts, report: Draft, again: Json) -> Draft:

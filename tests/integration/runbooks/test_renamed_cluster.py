@@ -77,3 +77,23 @@ def test_the_advice_brings_back_a_missing_replica(make_cluster, apps, tmp_path, 
     kit.until_placed(cluster, "S", 3)
     operator.wait_gone("stream_missing_replicas", "consumer_missing_replicas")
     assert app.lost("S") == []
+
+
+@pytest.mark.parametrize("version", ["2.15.4", "2.14.11"])
+def test_a_replica_that_never_comes_does_not_stop_the_restore(make_cluster, apps, tmp_path, version):
+    cluster = make_cluster(size=4, version=version, tags=kit.tags(4))
+    app, runbooks = kit.client(apps, cluster), Runbooks(cluster, tmp_path)
+    home = renamed(cluster, app, 3)
+    rounds.create_stream(cluster, "ALONE", placement={"tags": [kit.tags(4)[home.name][0]]})
+    oracle.ask(cluster, "STREAM.UPDATE.ALONE", {**oracle.stream_info(cluster, "ALONE")["config"], "placement": None})
+    rounds.publish(cluster, "ALONE.a", b"kept")
+    before = oracle.fetch(cluster, "ALONE")
+    assert (kit.server_of(cluster, "ALONE"), len(before)) == ([home.name], 1)
+    assert runbooks.run("backup").code == 0
+    home.kill()
+    own = {"node_loss_server": home.name, "node_loss_confirm_dead": home.name, "node_loss_disk": "lost"}
+    done = runbooks.run("node_loss", **own)
+    assert (done.code, done.report["outcome"]) == (0, "done"), done.output
+    assert oracle.fetch(cluster, "ALONE") == before
+    assert "Under-replicated: APP > S" in done.report["sentence"]
+    assert "renamed" in done.output

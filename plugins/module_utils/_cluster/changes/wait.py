@@ -13,10 +13,13 @@ from ..._base.progress import meter
 from ..._base.waiting import Deadline
 from ..picture.model import Consumer, Picture, Stream
 from ..placement import replacements
-from ..release_lines import stalled_by_own_leader
+from ..release_lines import stalled_by_leader, stalled_by_own_leader
 from ..watch import Watch
 
 Targets = dict[str, int]
+
+# Seconds. Servers assign the new replicas of a stream together with the removal of a peer.
+_ASSIGNMENT = 30.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -89,6 +92,38 @@ def progress(picture: Picture, peer: str, targets: Targets) -> Progress:
             else:
                 (excused if hopeless else pending)[item.label] = why
     return Progress(pending, excused, whole)
+
+
+class Unassigned:
+    """Finds the streams that get no new replica, although a server seems eligible.
+
+    Servers choose only within the cluster name that a stream was created under, and do not report that name.
+    """
+
+    def __init__(self, clock: t.Callable[[], float]) -> None:
+        self._clock = clock
+        self._since: dict[str, float] = {}
+
+    def reasons(self, picture: Picture, peer: str) -> dict[str, str]:
+        """For `Progress.excuse`: the streams and consumers that have been idle without all replicas for too long."""
+        now = self._clock()
+        assigns = picture.meta and picture.meta.leader and not stalled_by_leader(picture)
+        streams = [one for one in picture.streams if assigns and _is_idle_and_short(one, peer)]
+        items: list[Stream | Consumer] = [*streams, *(consumer for one in streams for consumer in one.consumers)]
+        short = [one for one in items if _is_idle_and_short(one, peer)]
+        self._since = {one.label: self._since.get(one.label, now) for one in short}
+        return {
+            one.label: f"{len(one.group.replicas)} of {one.group.wanted} replicas: no server was assigned in "
+            f"{_ASSIGNMENT:g} s, as happens in a renamed cluster. Run jetstream_cluster_info for the remedy"
+            for one in short
+            if now - self._since[one.label] >= _ASSIGNMENT
+        }
+
+
+def _is_idle_and_short(item: Stream | Consumer, peer: str) -> bool:
+    group = item.group
+    changing = group.desired or peer in group.peers or any(one.pending or not one.present for one in group.replicas)
+    return bool(group.leader) and not changing and len(group.replicas) < group.wanted
 
 
 async def watch_until(
