@@ -13,3 +13,5 @@ bugfixes:
     which could displace saved messages.
   - A replicated stream can be replaced or merged in a cluster that has reached ``max_ha_assets``. Errors name that limit.
   - A merge no longer refuses a stream because a consumer is just being created or deleted.
+  - Backups succeed on servers with a ``max_pending`` below 8 MiB, from nats-server 2.12.5. Older servers' errors name the limit.
+  - A stream with consumers can be backed up while the cluster has no meta leader.

@@ -132,7 +132,8 @@ async def _receive(
         note = Note("consumer_not_archived", text, cause="snapshot_failed", stream=source.info.name)
         source = dataclasses.replace(source, notes=(*source.notes, note))
     listed = source.consumers or ()
-    if not is_queue(source.info.config) or not (gives_up or snapshot.state.consumer_count != len(listed)):
+    changed = snapshot.state.consumer_count != len(listed) and not source.unlisted
+    if not (is_queue(source.info.config) and (gives_up or changed)):
         return snapshot, source
     # The consumers of a queue decide which messages a restore keeps, so the backup needs those that came meanwhile.
     try:
@@ -216,6 +217,8 @@ def _write_manifest(
     os.rename(data, os.path.join(stage, target))
     archived = {consumer.name for consumer in report.consumers}
     records = tuple(ConsumerRecord.of(info, in_archive=info.name in archived) for info in _recorded(source, report))
+    if source.unlisted:
+        records = tuple(ConsumerRecord.archived(one.name, one.config, one.state or {}) for one in report.consumers)
     warnings = [*source.notes] + [
         Note(
             "consumer_not_archived",

@@ -170,13 +170,16 @@ async def plan_backup(
         source = await session.run(read)
     manifest = base.manifest if base else None
     reason = why_transfer(base, source, force=options.force, retries=not options.seamless)
-    if reason is None and (options.renew or (manifest and _was_merged(session, manifest, source, target))):
+    if reason is None and (
+        options.renew or source.unlisted or (manifest and _was_merged(session, manifest, source, target))
+    ):
         reason = Reason(Cause.CHANGED)
     if reason is None:
         return await _with_same_counts(session, t.cast("Backup", base), source, target, options, write=write)
     if manifest is not None:
         source = await _compared(session, source, manifest, target, options)
     instead = why_full(source, base, reason, options, target.previous)
+    instead = instead or ("its consumers cannot be listed" if source.unlisted else "")
     if instead or base is None:
         if manifest and not (options.replaces or source.merged) and _is_current(manifest, source):
             source = dataclasses.replace(source, unchanged_since=format_ns(manifest.recovery_ns))
@@ -185,7 +188,8 @@ async def plan_backup(
 
 
 def _is_current(manifest: Manifest, source: Source) -> bool:
-    return manifest.fence == source.fence and unchanged_since(manifest, source.info, source.consumers)
+    same_fence = manifest.fence == source.fence
+    return same_fence and not source.unlisted and unchanged_since(manifest, source.info, source.consumers)
 
 
 def _was_merged(session: Session, manifest: Manifest, source: Source, target: Target) -> bool:

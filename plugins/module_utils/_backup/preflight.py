@@ -17,7 +17,7 @@ from .._base.notes import Critical, Note
 from .._base.text import count, duration, is_or_are
 from .._base.times import MAX_SKEW, SECOND
 from .._nats.api import JetStream
-from .._nats.errors import ConnectionLostError, NatsError
+from .._nats.errors import ConnectionLostError, NatsError, or_none
 from .._nats.listing import settled_consumers
 from .._nats.metadata import MARKER, has_note
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo, is_queue
@@ -56,6 +56,8 @@ class Source:
     unproven: bool = False
     hidden_by: str = ""
     looks_continued: bool = False
+    #: The consumers could not be listed, so only a snapshot shows them.
+    unlisted: bool = False
     #: The consumers were listed again after the snapshot, so the server's count of them is outdated.
     relisted: bool = False
     #: See `fence_of`. `info` has the configuration without it.
@@ -100,7 +102,14 @@ async def read_stream(
         return Source(info, await _held(js, info, positions), account, held=True)
     if not info.state.consumer_count:
         return Source(info, (), account)
-    listing = await js.consumers(info.name)
+    listing = await or_none(js.consumers(info.name), "no_quorum")
+    if listing is None:
+        text = (
+            f"stream {info.name}: the cluster has no meta leader, so it cannot list the consumers. The backup has "
+            "those in the snapshot, and may lack others."
+        )
+        note = Note("not_compared", text, cause="no_answer", stream=info.name)
+        return Source(info, (), account, (note,), unlisted=True)
     notes = [
         Note(
             "not_compared",

@@ -28,7 +28,7 @@ from .errors import (
     ProtocolError,
     RequestTimeoutError,
 )
-from .flow import MOST, Flow
+from .flow import MIB, MOST, USUAL, Flow
 from .library import TESTED, nats_errors
 from .options import Options
 from .subjects import checked_as, require_sendable
@@ -172,6 +172,8 @@ class Connection:
         if self._closing or self.lost is not None:
             return
         cause = "Check the server log, then run again."
+        if self.flow.is_busy:
+            cause += f" If it names a slow consumer, raise the server's max_pending above {2 * USUAL // MIB} MiB."
         if self._too_large:
             cause = (
                 f"The server closed it because a message of {self._largest} bytes exceeds the account's "

@@ -23,6 +23,7 @@ MOST = 32 * MIB
 SPARE = MIB
 _LEAST = 128 * 1024
 _SECONDS = 2.0
+_SHRINK = 8
 # Bytes in a second that a window has to allow. No server sends a snapshot much faster.
 _FASTEST = 640 * MIB
 # Bytes or seconds of a large transfer that show the rate, if it could not be measured before.
@@ -55,7 +56,7 @@ class Flow:
 
     def __init__(self) -> None:
         self.speed: Speed | None = None
-        self.probed = False
+        self.probed = self._cut = False
         self.probing = asyncio.Lock()
         self.carried = 0
         self.taken = 0
@@ -67,10 +68,22 @@ class Flow:
         """The most bytes of one transfer."""
         return (self.speed or _ASSUMED).window
 
+    @property
+    def is_busy(self) -> bool:
+        """Whether a large transfer, or the measurement for one, is running."""
+        return self.taken > SPARE or self.probing.locked()
+
     def forget(self) -> None:
-        """The connection was lost, perhaps for its load. The next link gets no more than is usual."""
+        """The connection was lost, perhaps for its load. The next link gets no more than is usual.
+
+        A server also cuts a client for which more than `max_pending` bytes wait. So each loss under load shrinks the
+        window.
+        """
         self._sample = None
-        if self.speed is not None:
+        if self.is_busy or self._cut:
+            self.speed = Speed(min((self.speed or _ASSUMED).rate, _ASSUMED.rate) / _SHRINK)
+            self.probed = self._cut = True
+        elif self.speed is not None:
             self.speed = Speed(min(self.speed.rate, _ASSUMED.rate))
 
     def arrived(self, size: int) -> None:

@@ -71,6 +71,7 @@ class Session:
         except BaseException:
             await connection.close()
             raise
+        js.election_timeout = _ELECTION
         return js
 
     async def run(self, work: t.Callable[[JetStream], t.Awaitable[T]]) -> T:

@@ -28,6 +28,8 @@ from tools.checkout import CACHE
 #: What the CLI prints for a cause, and what our error must have then.
 CAUSES = {
     r"no suitable peers for placement, peer offline": r"only 2 responding servers|Start the offline servers",
+    # The server cuts a client for which too much data waits.
+    r"Disconnected due to": r"max_pending",
     # The cluster has assigned the stream to the crashed server.
     r"restore failed: context deadline exceeded": r"a server that is down|Check that the servers are online",
     r"no suitable peers for placement, miscellaneous": r"max_ha_assets",

@@ -120,3 +120,21 @@ def test_runbooks(make_cluster, tmp_path, runbook, variables):
     assert ran.report["outcome"] == "done", ran.output
     assert any(f"{down.name} is offline" in one for one in ran.report["warnings"]), ran.output
     assert (oracle.fetch(cluster, "S"), oracle.stream_info(cluster, "S")["config"]["num_replicas"]) == (saved, 3)
+
+
+@pytest.mark.lines
+def test_a_backup_without_a_meta_leader(make_cluster, make_server, tmp_path):
+    cluster = make_cluster()
+    rounds.create_stream(cluster, "Q", retention="interest")
+    rounds.create_consumers(cluster, "Q", ["fast", "slow"])
+    rounds.publish(cluster, "Q.a", *JOBS)
+    rounds.backup_stream(cluster, tmp_path / "Q", "Q")
+    rounds.take(cluster, "Q", "fast", 5)
+    survivor = cluster.stream_leader("Q")
+    for node in set(cluster.nodes) - {survivor}:
+        node.kill()
+    rounds.wait_for(lambda: not survivor.monitor("/jsz")["meta_cluster"].get("leader"), 60, "the loss of the quorum")
+    assert rounds.warned(rounds.backup_stream(cluster, tmp_path / "Q", "Q", mode="auto"), "not_compared")
+    server = make_server()
+    rounds.restore_stream(server, tmp_path / "Q")
+    assert {name: one["num_pending"] for name, one in oracle.consumers(server, "Q").items()} == {"fast": 15, "slow": 20}

@@ -1,9 +1,11 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Streams whose consumers come and go during a backup, and streams that capture the server's advisories."""
+"""Backups beside consumers that come and go, of captured advisories, and through a small `max_pending`."""
 
 from __future__ import annotations
+
+import os
 
 import pytest
 
@@ -99,3 +101,14 @@ def test_a_salvage_does_not_capture_its_own_advisories(make_server, tmp_path, en
     saved = rounds.manifest(tmp_path / "APP" / "EVENTS")
     assert (saved["config"]["subjects"], result.get("warnings")) == (["$JS.EVENT.ADVISORY.>"], None)
     assert (saved["state"]["first_seq"], saved["state"]["last_seq"]) == (state["first_seq"], state["last_seq"])
+
+
+@pytest.mark.min_server("2.14")
+def test_a_snapshot_that_exceeds_max_pending(make_server, tmp_path):
+    """Even a fast client is cut if the server queues a window of 8 MiB at once."""
+    server = make_server(max_payload=1 << 18, extra={"max_pending": 1 << 19})
+    rounds.create_stream(server, "S")
+    rounds.publish(server, "S.a", *(os.urandom(200_000) for _message in range(150)))
+    rounds.backup_stream(server, tmp_path / "S", "S")
+    assert rounds.info(tmp_path / "S", "full")["valid"]
+    assert rounds.manifest(tmp_path / "S")["state"]["messages"] == 150
