@@ -27,12 +27,13 @@ _DOWN = (
 )
 
 
-def python_proxy(url: str, environment: t.Mapping[str, str] = os.environ) -> str:
+def python_proxy(url: str, environment: t.Mapping[str, str] | None = None) -> str:
     """The host and port of the proxy that urllib, botocore and pip use for a URL; empty without one."""
     import urllib.request  # noqa: PLC0415  it loads slowly
 
     def variable(name: str) -> str:
-        return environment.get(name, environment.get(name.upper(), ""))
+        variables = os.environ if environment is None else environment
+        return variables.get(name, variables.get(name.upper(), ""))
 
     parts = urllib.parse.urlsplit(url)
     bypass = urllib.request.proxy_bypass_environment  # type: ignore[attr-defined]

@@ -167,7 +167,8 @@ class _Parser:
         if None in members:
             return UnicodeClass(f"(?{'i' * ('i' in flags)}:{self._text[start : self._at]})")
         spans = _merged(span for member in members for span in member or ())
-        if len(spans) == 1 and spans[0][0] == spans[0][1] in _SURROGATES:  # Go sometimes takes it for U+FFFD
+        if len(spans) == 1 and spans[0][0] == spans[0][1] and spans[0][0] in _SURROGATES:
+            # Go sometimes takes it for U+FFFD.
             raise PatternError(f"{self._text[start : self._at]} is a surrogate, which UTF-8 cannot contain")
         return Character(_inverted(spans) if opening and opening[0] == "[^" else spans)
 
