@@ -290,7 +290,7 @@ async def _of_account(
         durable = sorted({*consumers.missing}.difference(*await ephemeral_among(api, view.name, consumers.missing)))
         findings.extend(_finding("consumer", f"{account} > {view.name} > {name}") for name in durable)
     findings.extend(_finding("stream", f"{account} > {name}") for name in listed.missing)
-    elsewhere = {(account, name) for name in (*listed.missing, *listed.offline)}
+    elsewhere = {(account, name) for name in listed.silent}
     times = [time_ns(one.answered_at) for one in listed.items] or [0]
     live = {(account, one.name): dataclasses.replace(of_live(one), read_ns=max(times)) for one in views}
     known = await _evidence(context, {ident: account}, live.values(), place)

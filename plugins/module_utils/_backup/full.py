@@ -140,8 +140,8 @@ async def _receive(
         present = await present_consumers(js, source.info.name, listed)
         if present.missing and gives_up:
             raise SnapshotError(
-                f"Cannot back up stream {source.info.name}: consumer {listing(present.missing)} does not respond, and "
-                "a restore without it would drop its messages. Start its servers or delete it, then run again."
+                f"Cannot back up stream {source.info.name}: a restore would drop the messages of unresponsive "
+                f"consumers ({listing(present.missing)}). Start their servers or delete the consumers, then run again."
             ) from failures[-1]
     except BaseException:
         snapshot.writer.abandon()

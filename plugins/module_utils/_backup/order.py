@@ -230,7 +230,7 @@ class Order:
             raise
         except NatsError:
             return None  # the backup of the stream meets the same error, and reports it
-        return None if found.missing or found.offline else found.items
+        return None if found.silent else found.items
 
     def has_read(self, name: str) -> bool:
         """Whether this run has asked for the consumers of a stream."""

@@ -119,7 +119,7 @@ async def read_stream(
             stream=info.name,
             consumer=name,
         )
-        for name in (*listing.missing, *listing.offline)
+        for name in sorted(listing.silent)
     ]
     return Source(info, listing.items, account, tuple(notes))
 

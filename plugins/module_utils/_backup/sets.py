@@ -180,7 +180,7 @@ class SetBackup(AccountBackup):
         if claim.refusal is None or (claim.manifests and self._is_empty(listing.names)):
             return
         manifests = claim.manifests or {}
-        if any(manifests[name].state.messages for name in manifests.keys() & {*listing.missing, *listing.offline}):
+        if any(manifests[name].state.messages for name in manifests.keys() & listing.silent):
             return
         for info in listing.items:
             manifest = manifests.get(info.name)

@@ -37,7 +37,7 @@ from .errors import (
     or_none,
 )
 from .leafnodes import Link
-from .model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo
+from .model import ELECTION_ROUND, ConsumerInfo, Json, Listing, StoredMessage, StreamInfo
 from .own_subjects import OwnSubjects
 from .pages import read_pages
 from .release_lines import Line
@@ -57,8 +57,8 @@ _SETTINGS = re.compile(r"(STREAM\.(CREATE|UPDATE)|CONSUMER\.(CREATE|DURABLE\.CRE
 _RESET_AGAIN = (0.25, 1.0)
 # These begin a transfer, which ends with its connection.
 _TRANSFERS = ("STREAM.SNAPSHOT.", "STREAM.RESTORE.")
-# Seconds to wait for a new meta leader after the loss of a server.
-_ELECTION = 30.0
+# Seconds to wait for a new leader after the loss of a server. Without its vote, a round ends in a tie more often.
+_ELECTION = 3 * ELECTION_ROUND + 3
 _CATCH_UP = 180.0
 # How often the server is asked whose user this is. With busy processors, a leaf node is faster in one of ten times.
 _USER_ASKS = 20

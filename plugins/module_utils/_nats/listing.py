@@ -13,12 +13,10 @@ from .._base.waiting import Deadline
 from .api import JetStream
 from .errors import CONSUMER_NOT_FOUND, ApiError, PermissionDeniedError, RequestTimeoutError, or_none
 from .leafnodes import LONGEST_SUBJECT
-from .model import ConsumerInfo, Json, Listing, StreamInfo
+from .model import ELECTION_ROUND, ConsumerInfo, Json, Listing, StreamInfo
 
 #: Requests under way at once. More would not be faster, and would slow the account's applications down.
 AT_ONCE = 16
-# Seconds for two rounds of an election.
-_ELECTION = 18.0
 
 
 async def with_consumers(
@@ -47,17 +45,13 @@ async def settled_consumers(js: JetStream, stream: str, ignored: t.Collection[st
 
     A plain listing also misses a consumer that is just being created or deleted, or that is electing a leader.
     """
-    deadline, listing = Deadline(_ELECTION), await js.consumers(stream)
-    silent = _unanswered(listing).difference(ignored)
-    while silent := {name for name in silent & _unanswered(listing) if not await _is_only_a_name(js, stream, name)}:
+    deadline, listing = Deadline(2 * ELECTION_ROUND), await js.consumers(stream)
+    silent = listing.silent.difference(ignored)
+    while silent := {name for name in silent & listing.silent if not await _is_only_a_name(js, stream, name)}:
         if not await deadline.pause(0.1):
             break
         listing = await js.consumers(stream)
-    return Listing(listing.items, tuple(sorted(silent | _unanswered(listing).intersection(ignored))))
-
-
-def _unanswered(listing: Listing[ConsumerInfo]) -> set[str]:
-    return {*listing.missing, *listing.offline}
+    return Listing(listing.items, tuple(sorted(silent | listing.silent.intersection(ignored))))
 
 
 async def _is_only_a_name(js: JetStream, stream: str, consumer: str) -> bool:

@@ -22,6 +22,8 @@ NO_ROOM = 1
 BUCKETS = ("KV_", "OBJ_")
 #: Seconds after which a copy has lost its origin. An idle origin sends a heartbeat each second.
 SILENT_ORIGIN = 3
+#: Seconds for one round of a Raft election. A follower starts one after at most this time without a leader.
+ELECTION_ROUND = 9.0
 
 
 def is_queue(config: t.Mapping[str, t.Any]) -> bool:
@@ -207,9 +209,14 @@ class Listing(t.Generic[T]):
     offline: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     @property
+    def silent(self) -> set[str]:
+        """The names for which the list has no state, for either reason."""
+        return {*self.missing, *self.offline}
+
+    @property
     def names(self) -> set[str]:
         """All names, also of those that did not answer."""
-        return {info.name for info in self.items} | set(self.missing) | set(self.offline)
+        return {info.name for info in self.items} | self.silent
 
 
 @dataclasses.dataclass(frozen=True)

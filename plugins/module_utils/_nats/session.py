@@ -11,11 +11,12 @@ import typing as t
 from .api import JetStream
 from .connect import connect
 from .errors import ConnectionLostError
+from .model import ELECTION_ROUND
 from .options import Options
 
 T = t.TypeVar("T")
-# Seconds for an election. A follower starts one after at most 9 s.
-_ELECTION = 12.0
+# One round, and time for the new leader to take over. A longer wait would delay each error during an outage.
+_ELECTION = ELECTION_ROUND + 3
 
 
 class Session:

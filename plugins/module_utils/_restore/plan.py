@@ -197,7 +197,7 @@ async def _examine(js: JetStream, job: RestoreJob, create: Plan, existing: Strea
     listing: Listing[ConsumerInfo] = Listing(())
     if existing.state.consumer_count:
         listing = await wait_for_consumers(js, name, (), _PATIENCE)
-    silent = {*listing.missing, *listing.offline}
+    silent = listing.silent
     # A stream is no conflict with its own backup because of its site fence. Only a replacement lifts that.
     stays_fenced = backup.fence and not (replace or has_note(create.config, FENCED))
     live = unfenced_config(existing.config) if stays_fenced else existing.config

@@ -32,7 +32,7 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
     """
     streams, name, info = job.target.streams, job.name, job.listed
     merges = job.options.on_conflict == "merge"
-    if again or merges or _interrupted(info) or name in (*streams.missing, *streams.offline):
+    if again or merges or _interrupted(info) or name in streams.silent:
         info = await js.find_stream(name)
     if info is not None and marker_of(info):
         info = await _after_other_run(js, info, check=job.check)

@@ -297,7 +297,7 @@ async def look_at_origin(js: JetStream, info: StreamInfo, mirror: str, known: St
     """
     listing = await js.consumers(info.name) if info.state.consumer_count else None
     kept = [one for one in (listing.items if listing else ()) if keeps_position(one.config)]
-    silent = tuple(sorted({*listing.missing, *listing.offline})) if listing else ()
+    silent = tuple(sorted(listing.silent)) if listing else ()
     earlier = known.consumers if known and known.origin.created == info.created else ()
     consumers = {one.name: one for one in earlier if one.name in silent}
     consumers.update({one.name: _carried(one, info.last_seq, js.line) for one in kept})

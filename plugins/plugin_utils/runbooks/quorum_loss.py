@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ELECTION_ROUND
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.verdict import judge
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
@@ -61,7 +62,7 @@ _RESTORE: Step = {
 }
 _RESTORE_REMOVED: Step = {**_RESTORE, "reason": "recreated empty after the removal"}
 # Seconds. Servers write a snapshot of the meta group once a minute.
-_SNAPSHOT, _ELECTION, _STREAMS = 120, 18, 90
+_SNAPSHOT, _ELECTION, _STREAMS = 120, 2 * ELECTION_ROUND, 90
 
 
 class StreamName(t.TypedDict, total=False):

@@ -56,8 +56,8 @@ async def _of_consumers(js: JetStream, stream: StreamInfo) -> str:
     if stream.state.consumer_count:
         with contextlib.suppress(PermissionDeniedError):
             found = await js.consumers(stream.name)
-            for name in (*found.missing, *found.offline):
-                return f"consumer {name} does not respond"
+            if found.silent:
+                return f"consumer {min(found.silent)} does not respond"
             for one in found.items:
                 if one.durable and not one.config.get("sourcing") and (why := why_not_replicated(stream, one)):
                     return f"consumer {one.name} is not ready ({why})"

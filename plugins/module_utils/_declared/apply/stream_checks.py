@@ -135,7 +135,7 @@ async def _check_account(js: JetStream, config: Json, live: StreamInfo | None) -
     checks.check_subjects(config, others)
     account = await js.call("INFO", what="JetStream account info")
     allow = Allowance(config, account, others, js.line, {})
-    silent = {*streams.missing, *streams.offline} - {name}
+    silent = streams.silent - {name}
     refusal = allow.refusal(Need(None, 0), offline=len(silent))
     # An account can have more streams than a limit that was lowered later.
     if refusal is not None and not (live is not None and refusal.err_code == _MOST_STREAMS):

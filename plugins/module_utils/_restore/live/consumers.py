@@ -85,7 +85,7 @@ async def wait_for_consumers(
 
 
 def _is_complete(found: Listing[ConsumerInfo], wanted: t.Collection[str]) -> bool:
-    return not (found.missing or found.offline or set(wanted) - {consumer.name for consumer in found.items})
+    return not (found.silent or set(wanted) - {consumer.name for consumer in found.items})
 
 
 async def wait_for_assignment_check(js: JetStream, info: StreamInfo) -> bool:
@@ -128,7 +128,7 @@ async def finish_consumers(
         leader = js.line_of(await js.stream_info(stream))
         ignored = leader.requests_assignments and not js.servers.meta_leader.requests_assignments
         listing = await wait_for_consumers(js, stream, () if ignored else archived, _PATIENCE_CLUSTERED)
-    silent = {*listing.missing, *listing.offline}
+    silent = listing.silent
     first_seq = info.state.first_seq
     found = {consumer.name: consumer for consumer in listing.items}
     absent = [record for record in records if record.name not in found]

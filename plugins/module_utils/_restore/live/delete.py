@@ -41,6 +41,14 @@ async def delete_probe(js: JetStream, name: str) -> None:
     await or_none(js.delete_stream(name), "stream_not_found")
 
 
+async def discard_probe(js: JetStream, name: str) -> None:
+    """Delete a trial stream, and never fail. If it stays, the next restore of its stream removes it."""
+    for _attempt in range(2):
+        with contextlib.suppress(NatsError):
+            await delete_probe(js, name)
+            return
+
+
 async def delete_leftover(js: JetStream, leftover: StreamInfo, *, is_change: bool = True) -> None:
     """Delete what an interrupted restore left. Raises OccupiedError if another client has taken it over.
 

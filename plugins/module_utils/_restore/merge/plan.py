@@ -12,7 +12,7 @@ import hashlib
 import time
 import typing as t
 
-from ..._base.text import count
+from ..._base.text import count, listing
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
 from ..._nats.api import JetStream
@@ -296,15 +296,15 @@ async def held_now(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges]
 async def _all_consumers(js: JetStream, info: StreamInfo) -> tuple[ConsumerInfo, ...]:
     if not info.state.consumer_count:
         return ()
-    listing = await settled_consumers(js, info.name)
-    if listing.missing:
+    found = await settled_consumers(js, info.name)
+    if found.missing:
         raise RestoreError(
             f"Cannot merge stream {info.name}: unresponsive consumers would lose their positions "
-            f"({', '.join(listing.missing)}). The stream is unchanged. Start their servers or delete the consumers, "
+            f"({listing(found.missing)}). The stream is unchanged. Start their servers or delete the consumers, "
             "then run again. A delete request can take effect even if it times out.",
             error="consumers_missing",
         )
-    return listing.items
+    return found.items
 
 
 def _record(consumer: Consumer) -> ConsumerRecord:

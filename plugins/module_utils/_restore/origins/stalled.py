@@ -15,10 +15,10 @@ from ..._base.waiting import until
 from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
-from ..._nats.model import SILENT_ORIGIN, StreamInfo
+from ..._nats.model import ELECTION_ROUND, SILENT_ORIGIN, StreamInfo
 from .sources import entries
 
-_ELECTION, _PAUSE = 15.0, 0.2
+_ELECTION, _PAUSE = 2 * ELECTION_ROUND, 0.2
 
 
 async def resume_copying(js: JetStream, info: StreamInfo) -> str:

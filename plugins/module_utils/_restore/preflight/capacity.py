@@ -79,7 +79,7 @@ class Capacity:
 
     def allowance(self, config: Json) -> Allowance:
         target, streams = self._target, self._target.streams
-        complete = not (streams.missing or streams.offline)
+        complete = not streams.silent
         return Allowance(config, target.account, streams.items, self._js.line, target.planned, complete=complete)
 
     def held(self, config: Json) -> int:
@@ -147,7 +147,7 @@ class Capacity:
         return refusal
 
     def _offline(self, name: str) -> int:
-        return len({*self._target.streams.missing, *self._target.streams.offline} - {name})
+        return len(self._target.streams.silent - {name})
 
     def _allowed(
         self, base: Requests, load: Load, final: Allowance, refusals: list[tuple[int, Refusal]]

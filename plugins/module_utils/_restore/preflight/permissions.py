@@ -12,17 +12,22 @@ from ..._nats.subjects import may_publish
 from .relax import probe_name
 
 
+def _transfer_subjects(js: JetStream, name: str) -> tuple[str, str]:
+    return f"{js.prefix}.STREAM.RESTORE.{name}", f"$JS.SNAPSHOT.RESTORE.{name}.data"
+
+
+def may_restore(js: JetStream, name: str) -> bool:
+    """Whether this user may send a snapshot of this stream."""
+    return all(may_publish(js.permissions, subject) for subject in _transfer_subjects(js, name))
+
+
 def require_rights(js: JetStream, name: str, *, replaces: bool, keeps: bool) -> None:
     """Refuse a restore if the user lacks a permission for one of its steps. Raises PermissionDeniedError.
 
     `replaces`: a stream is deleted first; `keeps`: and backed up before that. If the server did not report the user's
     permissions, nothing is refused.
     """
-    wanted = [
-        f"{js.prefix}.STREAM.RESTORE.{name}",
-        f"$JS.SNAPSHOT.RESTORE.{name}.data",
-        f"{js.prefix}.STREAM.UPDATE.{name}",
-    ]
+    wanted = [*_transfer_subjects(js, name), f"{js.prefix}.STREAM.UPDATE.{name}"]
     kept: list[str] = []
     if replaces:
         wanted += [f"{js.prefix}.STREAM.DELETE.{name}"]

@@ -12,7 +12,6 @@ an ordinary account. So a run restores a small probe stream, and measures how lo
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import json
 import time
 import weakref
@@ -22,14 +21,14 @@ from ..._nats.api import JetStream
 from ..._nats.connection import Connection
 from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
 from ..._nats.model import Json
-from ..._nats.subjects import may_publish
 from ..._repository.checks.compare import MARKER
 from ..._snapshot.codec.s2 import encode_stored, stored_frames
 from ..._snapshot.v2.reader import MAGIC, STATE_NAME, write_entry
 from ..job import RestoreJob
-from ..live.delete import delete_probe
+from ..live.delete import discard_probe
 from ..model import Plan
 from ..origins.identity import fits_v1
+from .permissions import may_restore
 from .relax import TRIALS, may_create, trial_name
 
 # Messages that a run restores before the probe pays off, and that a stream needs for its conversion to pay off.
@@ -73,8 +72,7 @@ async def is_slow_as_v2(js: JetStream, job: RestoreJob, plan: Plan) -> bool:
 async def _probe(js: JetStream, like: Json) -> float:
     """The seconds in which the server stores one message; 0 if the probe stream is refused."""
     name = trial_name(js, like["name"], TRIALS - 2)
-    needed = (f"{js.prefix}.STREAM.RESTORE.{name}", f"$JS.SNAPSHOT.RESTORE.{name}.x")
-    if not (may_create(js, name) and all(may_publish(js.permissions, one) for one in needed)):
+    if not (may_create(js, name) and may_restore(js, name)):
         return 0
     config: Json = {"name": name, "storage": "file", "subjects": [name], "metadata": {MARKER: name}}
     config.update(placement=like.get("placement"), max_bytes=_PROBE_BYTES if reserved_by(like) else -1)
@@ -87,8 +85,7 @@ async def _probe(js: JetStream, like: Json) -> float:
         if isinstance(exc, (ApiError, PermissionDeniedError)) and exc.error != "stream_exists":
             return 0
         seconds = []
-    with contextlib.suppress(ApiError):
-        await delete_probe(js, name)
+    await discard_probe(js, name)
     # The server acknowledges a chunk when it has stored the one before. The minimum of each kind has the least noise.
     after_one, after_sample = seconds[2 : 2 + 2 * _ROUNDS : 2], seconds[3 : 2 + 2 * _ROUNDS : 2]
     return (min(after_sample) - min(after_one)) / _SAMPLE if seconds else 0

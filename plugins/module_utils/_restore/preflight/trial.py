@@ -18,17 +18,17 @@ import typing as t
 
 from ..._nats.account_limits import replicas_of, reserved_by, reserved_like
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError, placement_remedy
+from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError, placement_remedy
 from ..._nats.hops import chunk_size
 from ..._nats.model import Json, StreamInfo
 from ..._nats.shapes import read_answer
 from ..._nats.space import FULL, NO_PEERS, NO_RESOURCES, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
-from ..._nats.subjects import may_publish
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
-from ..live.delete import delete_probe
+from ..live.delete import discard_probe
 from .checks import check_replicas
 from .consumers import of_clients
+from .permissions import may_restore
 from .relax import Requests, may_create, probe_config, relax_after, trial_name
 
 _STREAM_FULL = 10027
@@ -128,7 +128,7 @@ async def try_with_probe(
         for number, consumer in enumerate(_kinds(records)):
             await _try_consumer(js, probe["name"], consumer, number, config["name"])
     finally:
-        await _delete(js, probe["name"])
+        await discard_probe(js, probe["name"])
 
 
 def _frees_groups(old: Json, new: Json) -> bool:
@@ -142,8 +142,7 @@ async def can_stage(js: JetStream, stream: str, size: int) -> bool | None:
     Only a transfer reveals the data of other accounts. This one is aborted, so it creates no stream.
     """
     name, chunk = trial_name(js, stream), chunk_size(js, 0, _CHUNK)
-    needed = (f"{js.prefix}.STREAM.RESTORE.{name}", f"$JS.SNAPSHOT.RESTORE.{name}.x")
-    if not all(may_publish(js.permissions, one) for one in needed):
+    if not may_restore(js, name):
         return None
     try:
         request = {"config": {"name": name, "storage": "file"}, "state": {}}
@@ -172,7 +171,7 @@ async def can_place(js: JetStream, config: Json, size: int, number: int, wait: f
     except (ApiError, PermissionDeniedError) as exc:
         return False if isinstance(exc, ApiError) and lacks_space(exc) else None
     if created:
-        await _delete(js, probe["name"])
+        await discard_probe(js, probe["name"])
     return created or None
 
 
@@ -196,7 +195,7 @@ async def trials_for(js: JetStream, stream: str, number: int = 0) -> t.AsyncIter
         try:
             await require_leader(js, stream, trial_name(js, stream, number))
         finally:
-            await _delete(js, trial_name(js, stream, number))
+            await discard_probe(js, trial_name(js, stream, number))
         raise
 
 
@@ -219,14 +218,6 @@ async def require_leader(js: JetStream, stream: str, probe: str) -> None:
         "Check that the servers are online and within their max_file_store and max_memory_store limits.",
         error="no_quorum",
     )
-
-
-async def _delete(js: JetStream, name: str) -> None:
-    # If this fails twice, the next restore of the stream removes the trial stream.
-    for _attempt in range(2):
-        with contextlib.suppress(NatsError):
-            await delete_probe(js, name)
-            return
 
 
 def _kinds(records: t.Sequence[ConsumerRecord]) -> list[tuple[str, Json]]:

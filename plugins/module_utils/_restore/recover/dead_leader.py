@@ -88,7 +88,7 @@ async def settled_streams(js: JetStream, names: t.Collection[str], patience: flo
         leaderless = (
             info.name for info in listing.items if info.cluster is not None and not info.cluster.get("leader")
         )
-        late = sorted({*listing.missing, *listing.offline, *leaderless} & set(names))
+        late = sorted(listing.silent.union(leaderless) & set(names))
         if late:
             meter.wait(f"Waiting for {listing_of(late)} to elect a leader")
         return not late

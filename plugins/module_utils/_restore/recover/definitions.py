@@ -118,7 +118,7 @@ async def of_offline(js: JetStream, known: Definition, *, replaced: bool) -> Def
 async def of_recreated(js: JetStream, info: StreamInfo, known: Definition, *, replaced: bool) -> Definition:
     """The same from the empty stream that has taken the place of the lost one."""
     listing = await wait_for_consumers(js, info.name, (), _CONSUMER_TIMEOUT)
-    found = _listed(info, listing.items, [*listing.missing, *listing.offline], known)
+    found = _listed(info, listing.items, sorted(listing.silent), known)
     if replaced:
         return _added_to(known, found)
     # The peer removal deletes ephemeral consumers, and others can expire during the repair.

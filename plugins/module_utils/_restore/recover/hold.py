@@ -32,7 +32,7 @@ from ..._repository.local.held import Entry, Record
 from ..._repository.manifest import ConsumerRecord, Manifest
 from ..._snapshot.errors import FormatError
 from ..expiry import expiry_of, needs_data
-from ..live.delete import delete_probe
+from ..live.delete import discard_probe
 from ..live.fence import wait_until_quiet
 from ..preflight.checks import Servers
 from ..preflight.relax import trial_name
@@ -290,8 +290,7 @@ class _Holding:
             why = f"{cause.description} ({cause.err_code})" if isinstance(cause, ApiError) else exc.message
         except RequestTimeoutError:
             why = "no server responded to the request to create a probe stream"
-            with contextlib.suppress(RequestTimeoutError):
-                await delete_probe(self._js, trial_name(self._js, manifest.stream))
+            await discard_probe(self._js, trial_name(self._js, manifest.stream))
         if not why:
             return ""
         return f"{_LEFT}: {why}. Raise the limit, or set placement, then run again."

@@ -143,7 +143,7 @@ class Recovery:
             patience = 0.0
         names = {*self._known, *self._recorded.entries}
         listing = await self._session.run(lambda js: settled_streams(js, names, patience))
-        silent = {*listing.missing, *listing.offline}
+        silent = listing.silent
         # If all servers of a stream are dead, the list has an entry without a state.
         live = {info.name: info for info in listing.items if info.name not in silent}
         self._verdicts = await self._session.run(lambda js: self._recorded.judge(js, live, silent))

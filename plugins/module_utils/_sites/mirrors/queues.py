@@ -81,7 +81,7 @@ async def guard(there: JetStream, origin: StreamInfo, mirror: Json, listing: Lis
     """What endangers the jobs of a queue. `mirror`: its configuration."""
     found = [says.limited(mirror, origin.config)]
     # A consumer that does not answer may take the subjects that the others leave.
-    if not (listing.missing or listing.offline):
+    if not listing.silent:
         subjects = await subjects_of(there, origin, listing.items, new=False)
         found.insert(0, says.takes_jobs(str(mirror["name"]), origin.config, subjects, listing.items))
     return [one for one in found if one is not None]
@@ -119,7 +119,7 @@ async def sort_jobs(
 
     `listing`: the consumers of the origin, asked after its messages. So it counts the deliveries of all that are gone.
     """
-    before, silent = _remembered(record), {*listing.missing, *listing.offline}
+    before, silent = _remembered(record), listing.silent
     others = [one for one in listing.items if not says.of_mirror(one.config)]
     workers = [worker_of(one) for one in others if keeps_position(one.config) or one.config.get("sourcing")]
     workers += [one for one in before.workers if one.name in silent]

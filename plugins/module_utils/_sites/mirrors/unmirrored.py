@@ -65,7 +65,7 @@ async def unmirrored(
     `api`: the prefix of its API, as mirrors use it. Raises NatsError.
     """
     here, listing = bucket.js, await there.streams()
-    found = dict.fromkeys([*listing.missing, *listing.offline], "")
+    found = dict.fromkeys(sorted(listing.silent), "")
     found.update({one.name: one.created for one in listing.items if _needs_mirror(one, here, local=api == "$JS.API")})
     known = {name for one in members for name in (one.origin_name, *([one.name] if api == "$JS.API" else []))}
     found = {name: created for name, created in found.items() if wanted(name) and name not in known}
