@@ -11,6 +11,7 @@ bugfixes:
   - >-
     The drill of a stream that captures advisories no longer fails. Its salvage no longer adds the private server's advisories,
     which could displace saved messages.
+  - A salvage warns with ``consumer_missing`` about each consumer on the disk that the private server cannot load.
   - A replicated stream can be replaced or merged in a cluster that has reached ``max_ha_assets``. Errors name that limit.
   - A merge no longer refuses a stream because a consumer is just being created or deleted.
   - Backups succeed on servers with a ``max_pending`` below 8 MiB, from nats-server 2.12.5. Older servers' errors name the limit.

@@ -17,7 +17,7 @@ import typing as t
 from .._backup.account import AccountBackup, AccountOptions
 from .._backup.sets import SetBackup
 from .._base.directories import copy_tree, lacking_room, remove_path, temporary_directory
-from .._base.files import STORE_FILE, copy_file, make_directories, read_bytes, read_optional, replace_file
+from .._base.files import STORE_FILE, make_directories, read_bytes, read_optional, replace_file
 from .._base.lookup import entries, exists, files_below, is_dir, is_regular, names_in
 from .._base.notes import Note
 from .._base.paths import account_directory_name
@@ -25,6 +25,8 @@ from .._base.progress import meter
 from .._base.text import size
 from .._base.threads import in_thread
 from .._nats.account_limits import replicas_of
+from .._nats.errors import ApiError
+from .._nats.listing import with_consumers
 from .._nats.model import Json
 from .._nats.options import make_options
 from .._nats.release_lines import ServerText
@@ -234,6 +236,7 @@ async def _serve(
 ) -> list[Salvaged]:
     """Copy one account's streams, and back them up from a private server on the copy."""
     await in_thread(functools.partial(_copy, root, copy, streams))
+    await _fence_encrypted(copy, [one for one in streams if one.encrypted], options)
     directory = streams[0].account
     name = account_name(options, directory)
     target = into.place(name)
@@ -252,7 +255,8 @@ async def _serve(
             return absent
         done = await into.back_up(session, name, AccountOptions(streams=wanted), check=check)
     stored = {one.stream: one for one in streams}
-    return [*(Salvaged(name, without_index(result, stored[result.stream])) for result in done), *absent]
+    done = [_with_unsaved_consumers(without_index(one, stored[one.stream]), stored[one.stream]) for one in done]
+    return [*(Salvaged(name, result) for result in done), *absent]
 
 
 def _refused(one: Stored, server: LocalServer) -> BackupError:
@@ -274,6 +278,24 @@ def _refused(one: Stored, server: LocalServer) -> BackupError:
         f"{server.log()}",
         error="store_damaged",
     )
+
+
+def _with_unsaved_consumers(result: StreamResult, one: Stored) -> StreamResult:
+    """Add a warning for each consumer that the disk has, and the backup lacks."""
+    if result.manifest is None:
+        return result
+    notes = (
+        Note(
+            "consumer_missing",
+            f"consumer {one.stream} > {name} is not in the backup: the temporary nats-server could not load it, or it "
+            "expired there. Recreate it after the restore, or start its application.",
+            cause="not_loaded",
+            stream=one.stream,
+            consumer=name,
+        )
+        for name in sorted(set(one.consumers) - {saved.name for saved in result.manifest.consumers})
+    )
+    return dataclasses.replace(result, warnings=(*result.warnings, *notes))
 
 
 def without_index(result: StreamResult, one: Stored) -> StreamResult:
@@ -411,10 +433,15 @@ async def _refused_as_replicated(root: str, streams: t.Sequence[Stored], options
 
 def _copy_configurations(root: str, copy: str, streams: t.Sequence[Stored]) -> None:
     for one in streams:
-        make_directories(os.path.join(copy, one.path))
-        for path in (os.path.join(one.path, name) for name in _CONFIGURATION):
-            if is_regular(os.path.join(root, path)):
-                copy_file(os.path.join(root, path), os.path.join(copy, path), STORE_FILE)
+        for directory in (one.path, *(os.path.join(one.path, "obs", name) for name in one.consumers)):
+            _copy_configuration(os.path.join(root, directory), os.path.join(copy, directory))
+
+
+def _copy_configuration(source: str, target: str) -> None:
+    make_directories(target)
+    for name in _CONFIGURATION:
+        if is_regular(os.path.join(source, name)):
+            replace_file(os.path.join(target, name), read_bytes(os.path.join(source, name), STORE_FILE))
 
 
 # ------------------------------------------------------------
@@ -441,6 +468,34 @@ def prepare_copy(path: str, stream: str, consumers: t.Iterable[str]) -> None:
     for name, own in readable.items():
         if replicated and replicas_of(own) > 1:
             _configure(os.path.join(path, "obs", name), f"{stream}/{name}", {**own, "num_replicas": 0})
+
+
+async def _fence_encrypted(copy: str, streams: t.Sequence[Stored], options: SalvageOptions) -> None:
+    """Fence encrypted streams as `prepare_copy` does. `streams`: of one account.
+
+    Only a server can rewrite their configurations. It gets no messages, so it cannot add to them or displace any.
+    """
+    if not (streams and options.key):
+        return
+    stored, account, fenced = {one.stream: one for one in streams}, streams[0].account, []
+    scratch = Scratch(temporary_directory())
+    try:
+        _copy_configurations(copy, scratch.path, streams)
+        async with (
+            _server(scratch.path, account, options) as server,
+            Session(make_options(server.connection(account))) as session,
+        ):
+            for info, loaded in await with_consumers(session.js, (await session.js.streams()).items):
+                # A server does not load a consumer that delivers into its own stream.
+                refused = set(stored[info.name].consumers) - loaded.names
+                if refused or captures_own_traffic(info.config, (one.config for one in loaded.items)):
+                    with contextlib.suppress(ApiError):  # a sealed stream takes no update, and no message either
+                        await session.js.update_stream(SALVAGING.close(info.config))
+                        fenced.append(stored[info.name].path)
+        for path in fenced:
+            _copy_configuration(os.path.join(scratch.path, path), os.path.join(copy, path))
+    finally:
+        scratch.remove()
 
 
 def _configuration(path: str) -> Json:

@@ -81,21 +81,16 @@ def test_a_drill_does_not_capture_its_own_advisories(make_server, tmp_path, subj
     assert result["passed"], result["msg"]
 
 
-# Its configuration cannot be fenced before the private server has decrypted it.
-ENCRYPTED = pytest.mark.xfail(
-    strict=True, raises=AssertionError, reason="The salvage of an encrypted stream that captures advisories"
-)
-
-
-@pytest.mark.parametrize("encryption", [None, pytest.param("aes", marks=ENCRYPTED)])
+@pytest.mark.parametrize("encryption", [None, "aes", "chacha"])
 def test_a_salvage_does_not_capture_its_own_advisories(make_server, tmp_path, encryption):
+    """`cipher` has its default, so the private server converts a store with AES."""
     server = make_server(encryption=encryption)
     capturing(server, "$JS.EVENT.ADVISORY.>")
     rounds.wait_for(lambda: server.streams()["EVENTS"]["state"]["last_seq"] >= 32, 10, "the advisories")
     state = server.streams()["EVENTS"]["state"]
     server.stop()
     options = {"store_dir": str(server.store), "path": str(tmp_path), "server_binary": str(server.program)}
-    options |= {"encryption_key": ENCRYPTION_KEY, "cipher": encryption} if encryption else {}
+    options |= {"encryption_key": ENCRYPTION_KEY} if encryption else {}
     result = run_module("jetstream_salvage", {**options, "streams": ["EVENTS"]})
     assert not result.get("failed"), result["msg"]
     saved = rounds.manifest(tmp_path / "APP" / "EVENTS")

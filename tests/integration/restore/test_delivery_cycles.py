@@ -10,6 +10,7 @@ import pytest
 from integration import rounds
 from servers import oracle, wait_for
 from servers.ansible import run_module
+from servers.config import ENCRYPTION_KEY
 
 pytestmark = pytest.mark.parametrize("version", ["2.11.17", "2.15.4"])
 
@@ -32,10 +33,12 @@ def test_a_drill(make_server, tmp_path, version):
     assert [(one["status"], one["consumers"]) for one in done["streams"]] == [("identical", 1)], done["streams"]
 
 
-def test_a_salvage(make_server, tmp_path, version):
-    loop(server := make_server(version=version), ack_wait=600 * 10**9)
+@pytest.mark.parametrize("encryption", [None, "aes"])
+def test_a_salvage(make_server, tmp_path, version, encryption):
+    loop(server := make_server(version=version, encryption=encryption), ack_wait=600 * 10**9)
     server.stop()
     options = {"store_dir": str(server.store), "path": str(tmp_path), "server_binary": str(server.program)}
+    options |= {"encryption_key": ENCRYPTION_KEY, "cipher": encryption} if encryption else {}
     done = run_module("jetstream_salvage", options)
     assert not done.get("failed"), done["msg"]
     saved = rounds.manifest(tmp_path / "APP" / "Q")

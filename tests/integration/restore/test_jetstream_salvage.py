@@ -209,3 +209,20 @@ def test_a_replicated_stream_in_an_encrypted_store(make_cluster: MakeCluster, tm
     wanted = run_module("jetstream_salvage", {**own, "replicated": True})
     assert wanted["error"] == "salvage_incomplete"
     assert all(term in wanted["msg"] for term in ("THREE", "encrypted and replicated"))
+
+
+@pytest.mark.parametrize("encryption", [None, "chacha"])
+def test_a_damaged_consumer_is_named(make_server, tmp_path, encryption):
+    server = make_server(encryption=encryption)
+    rounds.create_stream(server, "S")
+    rounds.create_consumers(server, "S", ["damaged", "whole"])
+    rounds.publish(server, "S.a", b"one", b"two")
+    server.stop()
+    next(server.store.rglob("obs/damaged/meta.inf")).write_bytes(bytes(100))
+    options = {"store_dir": str(server.store), "path": str(tmp_path), "server_binary": str(server.program)}
+    done = run_module("jetstream_salvage", options | ({"encryption_key": ENCRYPTION_KEY} if encryption else {}))
+    assert [(one["code"], one["consumer"]) for one in done["warning_details"]] == [("consumer_missing", "damaged")]
+    other = make_server()
+    rounds.restore_stream(other, tmp_path / "APP" / "S")
+    assert oracle.stream_info(other, "S")["config"]["subjects"] == ["S.>"]
+    assert (list(oracle.consumers(other, "S")), rounds.messages(other, "S")) == (["whole"], 2)

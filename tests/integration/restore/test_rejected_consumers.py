@@ -216,6 +216,34 @@ def test_a_consumer_whose_own_filters_overlap(make_server, tmp_path, target, ret
         assert [seq for seq, _times in rounds.take(new, "Q", "both", 3)] == [2, 3, 5]
 
 
+@pytest.mark.parametrize(
+    ("source", "target", "retention", "config", "warning"),
+    [
+        ("2.11.17", "2.15.4", "limits", {"ack_wait": -1}, "consumer_changed"),
+        ("2.15.4", "2.11.17", "interest", {"filter_subjects": ["Q.eu.*", "Q.*.paid"]}, "consumer_changed"),
+        ("2.15.4", "2.11.17", "limits", {"filter_subjects": ["Q.eu.*", "Q.*.paid"]}, "consumer_missing"),
+    ],
+)
+def test_a_merge_that_only_creates_consumers(make_server, tmp_path, source, target, retention, config, warning):
+    old, new = make_server(version=source), make_server(version=target)
+    rounds.create_stream(old, "Q", retention=retention)
+    declare(old, "keeper")
+    declare(old, "reader", **config)
+    rounds.publish(old, "Q.eu.paid", b"kept")
+    rounds.backup_stream(old, tmp_path / "Q", "Q")
+    rounds.restore_stream(new, tmp_path / "Q")
+    oracle.request(new, "CONSUMER.DELETE.Q.reader")
+    options = {"on_conflict": "merge", "safety_path": str(tmp_path / "safety")}
+    done = rounds.restore_stream(new, tmp_path / "Q", **options)
+    causes = {(one["code"], one["cause"]) for one in done["warning_details"] if one["consumer"] == "reader"}
+    if warning == "consumer_missing":
+        assert (causes, list(oracle.consumers(new, "Q"))) == ({(warning, "filter_overlap")}, ["keeper"])
+    else:
+        assert (warning, "declaration_fails") in causes
+        assert [seq for seq, _times in rounds.take(new, "Q", "reader", 1)] == [1]
+    assert not rounds.restore_stream(new, tmp_path / "Q", **options)["changed"]
+
+
 @pytest.mark.parametrize("version", ["2.11.17", "2.15.4"])
 @pytest.mark.parametrize(("limit", "lowered"), [("max_ack_pending", 100), ("max_consumers", 1)])
 def test_a_lowered_limit_would_prevent_the_rollback(make_server, tmp_path, version, limit, lowered):

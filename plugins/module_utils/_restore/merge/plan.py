@@ -15,6 +15,7 @@ import typing as t
 from ..._base.text import count, listing
 from ..._base.threads import in_thread
 from ..._base.times import format_ns
+from ..._nats.account_limits import tiers_of
 from ..._nats.api import JetStream
 from ..._nats.listing import settled_consumers
 from ..._nats.metadata import last_merge, merged_at, without_note
@@ -33,7 +34,7 @@ from ..._snapshot.states import time_ns, traits_of
 from ..job import RestoreJob
 from ..model import with_options
 from ..preflight.checks import check_shape
-from ..preflight.consumers import of_clients, overlapping_workers
+from ..preflight.consumers import Fitted, fit_consumers
 from ..verify.missing import live_sequences
 from .choice import Choice, Question, choose_messages
 from .consumers import Consumers, Placed
@@ -64,6 +65,7 @@ class MergePlan:
 
     `repeated`: jobs that an earlier merge returned to this queue, and that are gone again. `first_seq`: of the live
     configuration. `redelivered`: messages that an earlier merge returned without `redeliver`, and that are due now.
+    `fit`: adapts consumers that the target would reject.
     """
 
     question: Question
@@ -75,6 +77,7 @@ class MergePlan:
     repeated: Ranges
     first_seq: int
     redelivered: Ranges
+    fit: t.Callable[[t.Sequence[ConsumerRecord]], Fitted]
 
     @property
     def config(self) -> Json:
@@ -111,16 +114,14 @@ class MergePlan:
         )
 
     @property
-    def lost(self) -> list[ConsumerRecord]:
-        """The consumers of the backup that the live stream lacks, and gets back."""
-        left_out = self.overlapping
-        return [_record(one.consumer) for one in self.placed if one.lost and one.consumer.name not in left_out]
+    def fitted(self) -> Fitted:
+        """The consumers of the backup that the live stream lacks, as the target accepts them."""
+        return self.fit([_record(one.consumer) for one in self.placed if one.lost])
 
     @property
-    def overlapping(self) -> dict[str, list[str]]:
-        """Those that it cannot get back, as in `overlapping_workers`."""
-        lost = [_record(one.consumer) for one in self.placed if one.lost]
-        return overlapping_workers(self.config, of_clients(lost))
+    def lost(self) -> tuple[ConsumerRecord, ...]:
+        """Those that the stream gets back."""
+        return self.fitted.records
 
     @property
     def unrecoverable(self) -> Ranges:
@@ -260,9 +261,9 @@ async def plan_merge(js: JetStream, job: RestoreJob, stored: Stored, info: Strea
         # Servers delete the messages before it whenever they load the stream.
         info = dataclasses.replace(info, config={key: value for key, value in config.items() if key != "first_seq"})
         question = dataclasses.replace(question, info=info)
-    return await MergePlan(question, choice, live, consumers, (), listed, repeated, first_seq, redelivered).with_live(
-        live
-    )
+    fit = functools.partial(fit_consumers, config=config, line=js.line, tiers=tiers_of(job.target.account))
+    plan = MergePlan(question, choice, live, consumers, (), listed, repeated, first_seq, redelivered, fit)
+    return await plan.with_live(live)
 
 
 def _union(parts: t.Iterable[Ranges]) -> Ranges:

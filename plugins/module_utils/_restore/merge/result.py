@@ -204,10 +204,10 @@ def _on_messages(plan: MergePlan) -> t.Iterator[Note]:
 
 
 def _on_positions(plan: MergePlan) -> t.Iterator[Note]:
-    left_out = plan.overlapping
+    restored = {one.name for one in plan.lost}
     for one in plan.placed:
         name = one.consumer.name
-        if one.lost and name not in left_out:
+        if name in restored:
             said = "it is missing from the live stream and is restored from the backup."
             yield _consumer_note(plan, name, "consumer_changed", "restored", said)
         if one.skipped:

@@ -28,7 +28,7 @@ from ..model import Action, Choice, Plan
 from ..origins.identity import creation_to_keep, fits_v1, sourcing_streams, with_followers
 from ..outcome import application_notes, check_warnings
 from ..plan import preflight
-from ..preflight.consumers import notes_on_overlaps, with_fitting_consumers
+from ..preflight.consumers import with_fitting_consumers
 from ..preflight.permissions import require_rights
 from ..preflight.relax import Requests
 from ..preflight.requests import plain_requests
@@ -70,8 +70,7 @@ async def plan_as_merge(
             plan = await _with_sending(js, careful, plan, merge, info)
     if not plan.sends:
         guards.require_consent(merge, job)
-        overlaps = notes_on_overlaps(merge.name, merge.overlapping)
-        plan = plan.with_result(*await guards.notes_on_stranded(js, job, merge), *overlaps)
+        plan = plan.with_result(*await guards.notes_on_stranded(js, job, merge), *merge.fitted.notes)
         is_noted = not merge.choice.removed and await note_empty_merge(job, info, merge.choice.obsolete)
         if is_noted and not merge.lost:
             plan = plan.with_result(reason="no message has to return; recording that closes the reported loss")

@@ -145,13 +145,37 @@ def with_fitting_consumers(
 
     `tiers`: the numbers of replicas that the account allows, if it does not allow all.
     """
-    stream, replicas, exact = config["name"], replicas_of(config), config.get("retention") in _EXACT
     # Consumers that only the option `config` makes workers are a mistake in that option, which the server reports.
     stays_queue = config.get("retention") == backup.config.get("retention")
-    left_out = overlapping_workers(config, of_clients(backup.consumers)) if stays_queue else {}
+    fitted = fit_consumers(backup.consumers, config, line, tiers, overlaps_stay=not stays_queue)
+    if fitted.records == backup.consumers:
+        return backup, []
+    redefined = backup.redefined or fitted.redefined
+    return dataclasses.replace(backup, fitted=fitted.records, redefined=redefined), fitted.notes
+
+
+class Fitted(t.NamedTuple):
+    """`redefined`: a consumer was left out, or has changed in more than its replicas."""
+
+    records: tuple[ConsumerRecord, ...]
+    notes: list[Note]
+    redefined: bool
+
+
+def fit_consumers(
+    consumers: t.Sequence[ConsumerRecord],
+    config: Json,
+    line: Line,
+    tiers: t.Collection[int],
+    *,
+    overlaps_stay: bool = False,
+) -> Fitted:
+    """The consumers as a stream with `config` can have them. See `with_fitting_consumers`."""
+    stream, replicas, exact = config["name"], replicas_of(config), config.get("retention") in _EXACT
+    left_out = {} if overlaps_stay else overlapping_workers(config, of_clients(consumers))
     rivals = {name for names in left_out.values() for name in names}
-    records, notes, redefined = [], notes_on_overlaps(stream, left_out), backup.redefined or bool(left_out)
-    for record in (one for one in backup.consumers if one.name not in left_out):
+    records, notes, redefined = [], notes_on_overlaps(stream, left_out), bool(left_out)
+    for record in (one for one in consumers if one.name not in left_out):
         changes = _refused_settings(record.config, line)
         if "filter_subjects" in changes and config.get("retention") != "interest":
             # Wider filters deliver foreign subjects. Only an interest stream needs the consumer to keep its messages.
@@ -172,9 +196,7 @@ def with_fitting_consumers(
             start = {"consumer_seq": 0, "stream_seq": 0}
             record = dataclasses.replace(record, in_archive=False, ack_floor=start, given_up=None)
         records.append(record)
-    if tuple(records) == backup.consumers:
-        return backup, []
-    return dataclasses.replace(backup, fitted=tuple(records), redefined=redefined), notes
+    return Fitted(tuple(records), notes, redefined)
 
 
 def _refused_settings(consumer: Json, line: Line) -> Json:
