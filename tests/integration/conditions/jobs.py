@@ -58,9 +58,10 @@ class Jobs:
 
     def _judge(self, job, ours, theirs):
         """`ours`: our error. `theirs`: that of the CLI, or the loss that it has caused."""
+        named = any(re.search(cause, theirs) and re.search(words, ours) for cause, words in CAUSES.items())
         if not theirs:
             self.findings.append(f"{job}: only the CLI succeeds. {ours}")
-        elif not any(re.search(cause, theirs) and re.search(words, ours) for cause, words in CAUSES.items()):
+        elif not (named or self._are_unresponsive(ours)):
             self.findings.append(f"{job}: the error does not name the cause. Ours: {ours} The CLI's: {theirs}")
         else:
             self.refusals.append(job)
@@ -120,7 +121,8 @@ class Jobs:
             if differences := self._differences(wanted, names):
                 self.findings.append(f"{kind} {operation}: it succeeds, but {differences}. {done.get('warning_kinds')}")
             return
-        if done["error"] == "consumers_missing" and self._would_lose_consumers(done["msg"]):
+        if done["error"] == "consumers_missing" and self._are_unresponsive(done["msg"]):
+            # A merge deletes the stream, and cannot bring back a consumer that it could not read.
             self.refusals.append(f"{kind} {operation}")
             return
         self.scene.delete(names)
@@ -134,10 +136,10 @@ class Jobs:
         if failure:
             self.scene.delete(names)
 
-    def _would_lose_consumers(self, message):
-        """Whether the error names a consumer that only the server which is down has. A deletion would lose it."""
-        listed = self.scene.patiently(lambda: oracle.ask(self.scene, "CONSUMER.NAMES.S")["consumers"], "the consumers")
-        return any(name in message and f"APP > S > {name}" not in _items(self.scene.others) for name in listed)
+    def _are_unresponsive(self, message):
+        """Whether the error blames consumers, and only such that did not respond to their own clients either."""
+        found = re.search(r"unresponsive consumers[^(]*\((.*?)( and \d+ more)?\)", message)
+        return bool(found) and set(found[1].split(", ")) <= self.scene.unresponsive
 
     def drill(self):
         """The CLI's drill is a restore into an empty server."""

@@ -22,6 +22,7 @@ from servers.server import Endpoint, wait_for
 
 ADVISORIES = "ADVISORIES"
 _SETTLE, _STATS, _READ_ALL = 90.0, 31.0, 1000
+_NO_STREAM, _NO_CONSUMER = 10059, 10014
 
 
 class Scene(Endpoint):
@@ -32,6 +33,8 @@ class Scene(Endpoint):
         self.nodes = endpoint.nodes if case.clustered else [endpoint]
         #: The server that the state of the case affects.
         self.victim = None
+        #: Short-lived consumers that their own clients could not yet create and delete.
+        self.unresponsive = set()
 
     @property
     def others(self):
@@ -135,7 +138,7 @@ class Scene(Endpoint):
 
     def _worker(self, name):
         answer = oracle.request(self, f"CONSUMER.INFO.{name}.worker", timeout=3)
-        if answer.get("error", {}).get("err_code") == 10014:
+        if answer.get("error", {}).get("err_code") == _NO_CONSUMER:
             return None
         if "error" in answer or not answer.get("cluster", {"leader": True}).get("leader"):
             raise oracle.OracleError(f"the worker of {name} is unavailable: {answer}")
@@ -217,9 +220,12 @@ class Scene(Endpoint):
             name = f"client{number}_{turn}"
             config = {"name": name, "ack_policy": "explicit", "filter_subject": f"S.{name}.x"}
             request = {"stream_name": "S", "config": {**config, "inactive_threshold": 5 * 10**9}}
+            self.unresponsive.add(name)
             with contextlib.suppress(oracle.OracleError, nats.errors.Error):
                 await reader.ask(f"CONSUMER.CREATE.S.{name}", request, check=False)
                 await asyncio.sleep(0.3 + 0.1 * number)
-                await reader.ask(f"CONSUMER.DELETE.S.{name}", check=False)
+                answer = await reader.ask(f"CONSUMER.DELETE.S.{name}", check=False)
+                if answer.get("error", {}).get("err_code") in (None, _NO_STREAM, _NO_CONSUMER):
+                    self.unresponsive.remove(name)
             await asyncio.sleep(0.5)
         await client.close()
