@@ -173,5 +173,7 @@ if __name__ == "__main__":
     for _name in ("put", "create", "delete"):
         watch_store(importlib.import_module(f"{UTILS}_store.cloud").CloudStore, _name)
         watch_store(importlib.import_module(f"{UTILS}_store.jetstream").NatsStore, _name)
+    # A copy falls back to `write` when this call fails, so only faults there can stop it.
+    vars(os).pop("copy_file_range", None)
     for _name in CALLS:
         watch_call(_name)

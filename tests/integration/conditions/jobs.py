@@ -67,10 +67,12 @@ class Jobs:
             self.refusals.append(job)
 
     def _differences(self, wanted, names):
-        """A consumer's leader can be a replica that is still catching up, so the differences must last."""
-        deadline = time.monotonic() + _CATCH_UP
+        """A consumer's leader can be a replica that is still catching up, so the differences must outlast that."""
+        deadline, stored = time.monotonic() + _CATCH_UP, 0
         while (found := oracle.compare(wanted, self.scene.picture(names), limit=3)) and time.monotonic() < deadline:
             time.sleep(1)
+            if (now := self.scene.stored("S")) > stored:
+                deadline, stored = time.monotonic() + _CATCH_UP, now
         return "; ".join(found)
 
     def back_up(self, kind, *stream):
@@ -88,10 +90,11 @@ class Jobs:
                 shutil.rmtree(path, ignore_errors=True)
                 (self.folder / "new").rename(path)
         if errors:
-            # The CLI gets as many attempts as we had.
+            # The CLI gets as many attempts. It is better if it never fails, or succeeds where we never do.
             for _repeat in range(repeats):
                 shutil.rmtree(theirs, ignore_errors=True)
-                if not (failure := self._cli("backup", kind, *stream, theirs, *([] if stream else ["--force"]))):
+                failure = self._cli("backup", kind, *stream, theirs, *([] if stream else ["--force"]))
+                if bool(failure) == path.exists():
                     break
             self._judge(f"{kind} backup", f"{len(errors)} of {repeats}: {errors[0]}", failure)
         return path.exists()

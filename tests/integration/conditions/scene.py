@@ -174,6 +174,11 @@ class Scene(Endpoint):
         there = self.names()
         return {name: self.patiently(lambda name=name: read(name), name) for name in names if name in there}
 
+    def stored(self, name):
+        """The messages of a stream in all its replicas, from the monitoring ports of the running servers."""
+        found = (node.streams().get(name) for node in self.nodes if node.running)
+        return sum(one["state"]["messages"] for one in found if one)
+
     def delete(self, names):
         def work():
             for name in set(names) & set(oracle.stream_names(self)):

@@ -31,7 +31,8 @@ def test_the_judge_reports_a_refusal_where_the_cli_succeeds(tmp_path, monkeypatc
     run_module = jobs.run_module
 
     def refusing(name, options, **more):
-        return {"failed": True, "msg": "Refused."} if name.endswith("_restore") else run_module(name, options, **more)
+        refusal = {"failed": True, "error": "restore_failed", "msg": "Refused."}
+        return refusal if name.endswith("_restore") else run_module(name, options, **more)
 
     monkeypatch.setattr(jobs, "run_module", refusing)
     with pytest.raises(AssertionError, match=r"stream create: only the CLI succeeds\. Refused\.\naccount create: only"):

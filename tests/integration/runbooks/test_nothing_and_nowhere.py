@@ -105,17 +105,11 @@ def test_latest_is_missing(place: Place, tmp_path: Path) -> None:
     shutil.copytree(place.repository, tmp_path / "copy", symlinks=True)
     account = tmp_path / "copy" / "APP"
     (account / "latest").unlink()
-    failing(
-        place,
-        "account_restore",
-        account / "latest",
-        "path_not_found",
-        "backup set",
-        str(account),
-        "option set",
-    )
+    # As on a share without symbolic links.
+    done = run_here("jetstream_account_restore", {**place.server.connection(), "path": str(account / "latest")})
+    assert done["path"] == str(account / os.readlink(place.account / "latest"))
     (account / "latest").symlink_to("20200101T000000Z")
-    failing(place, "account_restore", account / "latest", "path_not_found", "backup set", str(account))
+    failing(place, "account_restore", account / "latest", "path_not_found", "backup set", str(account), "option set")
 
 
 def test_an_empty_directory_is_not_valid(place: Place, tmp_path: Path) -> None:
