@@ -23,6 +23,7 @@ from .errors import (
     CONSUMER_NOT_FOUND,
     NO_ACCOUNT,
     NOT_ENABLED_FOR_ACCOUNT,
+    PEER_OFFLINE,
     AnswerLostError,
     ApiError,
     ConnectionLostError,
@@ -257,6 +258,8 @@ class JetStream:
         if error.err_code in (NO_ACCOUNT, NOT_ENABLED_FOR_ACCOUNT):
             # In operator mode, each server loads an account on first use.
             return bool(self.connection.options.credentials or self.connection.options.user_jwt)
+        if PEER_OFFLINE in error.description:
+            return True  # a server that has just connected gets no replica until it has reported its resources
         # A restore can end before a busy meta leader has applied its assignment.
         ended = [self.restored[token] for token in subject.split(".") if token in self.restored]
         recent = any(time.monotonic() - at < _LAG for at in ended)
@@ -420,7 +423,10 @@ class JetStream:
         `wait`: seconds for a cluster without free space to notice that another stream was deleted.
         """
         name = config["name"]
-        create = functools.partial(self.call, f"STREAM.CREATE.{name}", config, what=f"create stream {name}")
+        # One replica needs no election, so a longer wait would not help.
+        timeout = self.connection.options.request_timeout if self.servers.may_go_to_crashed(config) else None
+        subject, what = f"STREAM.CREATE.{name}", f"create stream {name}"
+        create = functools.partial(self.call, subject, config, timeout=timeout, what=what)
         info = StreamInfo.parse(await retried(create, is_stale, wait, pause=1.0))
         self._created[name] = info.created
         return info

@@ -35,6 +35,9 @@ _NEAR = 0.25
 # A round trip between continents.
 _FAR = 0.3
 _LONGEST = 30.0
+#: Seconds until a cluster has marked a crashed server offline: it looks every 90 s for those that are silent for 150 s.
+#: Until then it places streams there. 2.12 even prefers that server if it has the most free space.
+UNTIL_OFFLINE = 250.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -184,6 +187,10 @@ class Survey:
         if live and not self.degraded:
             self.degraded = len(live) == 2 or len(live) < replicas
             self.degraded |= any(group_view(one.cluster).down(live) for one in streams)
+
+    def may_go_to_crashed(self, config: Json) -> bool:
+        """Whether the only replica of a new stream can be placed on a server that is down."""
+        return self.degraded and int(config.get("num_replicas") or 1) == 1
 
     def fitting(self, placement: Json) -> list[Server]:
         """The servers that can get a stream with this placement. Without a cluster in it, the own one is first."""

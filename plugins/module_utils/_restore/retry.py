@@ -15,6 +15,7 @@ from .._nats.account_limits import replicas_of, reserved_by
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, NatsError
 from .._nats.release_lines import WITHOUT_V2, ServerText
+from .._nats.servers import UNTIL_OFFLINE
 from .._nats.space import NO_PEERS, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
 from .._repository.errors import ConflictError, RestoreError
 from .errors import OccupiedError
@@ -31,9 +32,6 @@ from .preflight.sizing import resized
 
 # Attempts after lost connections, against others who change the stream, and at one transfer.
 _CONNECTIONS, _RACES, _SENDS = 3, 4, 4
-# Attempts while a server is down. A cluster draws the receiver of a restore from all replicas that it has not yet
-# marked offline, which takes it minutes after a crash.
-_DRAWS = 10
 # Seconds to go on against an application that creates the stream again whenever this run has deleted it.
 _INSIST = 30.0
 # Seconds that the files of a deleted stream may need. The second pause is twice as long.
@@ -50,10 +48,11 @@ class Retries:
 
     def __init__(self) -> None:
         self.began = ""
-        self._losses = self._races = self._sends = self._draws = 0
+        self._losses = self._races = self._sends = 0
         #: The next plan writes the snapshot again, as V1.
         self.as_v1 = False
         self._insist: Deadline | None = None
+        self._until_offline: Deadline | None = None
         self._placing: Deadline | None = None
         self._waited = False
         self._last_chance = True
@@ -111,8 +110,8 @@ class Retries:
         if lacks_space(exc) or is_stale(exc) or exc.error == "maximum_streams_limit":
             return await self._find_space(exc, js, job, execution)
         if isinstance(exc, MisdirectedError) and js.servers.degraded:
-            self._draws += 1
-            if self._draws >= _DRAWS:
+            self._until_offline = self._until_offline or Deadline(UNTIL_OFFLINE)
+            if not self._until_offline.left:
                 raise _server_down(job.name) from exc
             return Phase.SEND
         if not await self._may_pass(exc, js, execution):
@@ -214,7 +213,7 @@ async def _place_otherwise(exc: ApiError, js: JetStream, job: RestoreJob, execut
 def _server_down(stream: str) -> RestoreError:
     return RestoreError(
         f"Cannot restore stream {stream}: the cluster keeps assigning it to a server that is down. Start that server, "
-        "or remove it with the node_loss runbook. The cluster also avoids a crashed server after about 3 minutes.",
+        "or remove it with the node_loss runbook.",
         error="timeout",
     )
 

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import time
+
 import pytest
 
 from chaos.driver import drive
@@ -69,6 +71,51 @@ def test_a_crashed_server_that_the_cluster_still_chooses(make_cluster, tmp_path)
     assert len(rounds.warned(result, "replicas_behind", cause="offline")) == len(names)
     assert {name: oracle.fetch(cluster, name) for name in names} == saved
     assert {oracle.stream_info(cluster, name)["config"]["num_replicas"] for name in names} == {3}
+
+
+@pytest.mark.parametrize("returns", [True, pytest.param(False, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    ("first", "repeated"),
+    [
+        ("trial.create:STREAM.CREATE#1", "trial.create:STREAM.CREATE#2"),
+        ("reservation.make:STREAM.CREATE#1", "execute.announce:STREAM.RESTORE#2"),
+    ],
+    ids=["trial", "reservation"],
+)
+def test_one_replica_that_the_cluster_places_on_a_crashed_server(make_cluster, tmp_path, first, repeated, returns):
+    """From the request `first` on, that server has the most free space. On 2.12, that decides."""
+    cluster = make_cluster(version="2.12.15", tags={name: [name] for name in ("n1", "n2", "n3")})
+    down = follower(cluster)
+    live = [node for node in cluster.nodes if node is not down]
+
+    def reserve(nodes, size):
+        for node in nodes:
+            rounds.create_stream(cluster, node.name, max_bytes=size, placement={"tags": [node.name]})
+        time.sleep(2)  # a server reports its usage at most once a second
+
+    reserve([down], 1 << 20)
+    rounds.create_stream(cluster, "S")
+    rounds.publish(cluster, "S.a", *JOBS)
+    rounds.backup_stream(cluster, tmp_path / "S", "S")
+    saved, seen = oracle.fetch(cluster, "S"), []
+    rounds.publish(cluster, "S.a", b"later")
+    down.kill()
+
+    def act(point, _running):
+        if point.name.endswith(first):
+            reserve(live, 1 << 24)
+        elif point.name.endswith(repeated):
+            seen.append(point)
+            if returns:
+                down.start()
+        return ""
+
+    options = {"servers": [node.url for node in live], "path": str(tmp_path / "S"), "on_conflict": "replace"}
+    result = drive("stream_restore", {**cluster.connection(), **options, "safety_path": str(tmp_path / "safety")}, act)
+    assert not result.get("failed"), result["msg"]
+    assert seen
+    assert sorted(oracle.stream_names(cluster)) == ["S", "n1", "n2", "n3"]
+    assert oracle.fetch(cluster, "S") == saved
 
 
 def test_a_server_that_places_no_replica_on_an_offline_peer(make_cluster, tmp_path):

@@ -413,6 +413,13 @@ async def test_a_request_is_repeated_while_a_server_loads_the_account(tmp_path, 
 CLUSTERED = {"version": "2.10.29", "cluster": "c", "server_name": "n1"}
 
 
+async def test_a_placement_is_repeated_until_a_restarted_server_has_reported() -> None:
+    error = {"code": 400, "err_code": 10005, "description": "no suitable peers for placement, peer offline"}
+    answers = [{"error": error}, {"deliver_subject": "$JS.SNAPSHOT.RESTORE.S.x"}]
+    js, _connection = client(lambda *_request: answers.pop(0))
+    assert await js.restore("S", {"config": {"name": "S"}}, timeout=5) == "$JS.SNAPSHOT.RESTORE.S.x"
+
+
 async def test_a_request_is_repeated_until_the_meta_leader_knows_a_restored_stream() -> None:
     answers = [failure(10059), failure(10059), stream("A")]
     js, _connection = client(lambda subject, body: answers.pop(0), info=CLUSTERED)

@@ -84,7 +84,8 @@ class Reservation:
     async def make(self, js: JetStream, old: Json, new: Json, *, needs_leader: bool = True) -> None:
         """Reserve the subjects of the configuration `old`, where `new` would be placed. Ignores a refusal.
 
-        `needs_leader`: raise RestoreError if it gets no leader, so that the old stream is not deleted.
+        `needs_leader`: raise RestoreError if it gets no leader, so that the old stream is not deleted. A crashed server
+        is no reason: a restore that goes there is repeated.
         """
         subjects = reserved_subjects(subjects_at_stake(old, new))
         if self.made or not subjects or not may_create(js, self.name):
@@ -100,7 +101,7 @@ class Reservation:
                 await js.create_stream({**config, "max_bytes": size}, wait=0)
             except RequestTimeoutError:
                 # The meta group refuses other streams also while this one has no leader.
-                if needs_leader:
+                if needs_leader and not js.servers.may_go_to_crashed(config):
                     await require_leader(js, self._stream, self.name)
             except (ApiError, PermissionDeniedError) as exc:
                 self.made = False

@@ -16,11 +16,14 @@ import dataclasses
 import json
 import typing as t
 
+from ..._base.progress import meter
+from ..._base.waiting import Deadline
 from ..._nats.account_limits import replicas_of, reserved_by, reserved_like
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError, placement_remedy
 from ..._nats.hops import chunk_size
 from ..._nats.model import Json, StreamInfo
+from ..._nats.servers import UNTIL_OFFLINE
 from ..._nats.shapes import read_answer
 from ..._nats.space import FULL, NO_PEERS, NO_RESOURCES, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
 from ..._repository.errors import RestoreError
@@ -177,13 +180,21 @@ async def can_place(js: JetStream, config: Json, size: int, number: int, wait: f
 
 async def _create(js: JetStream, probe: Json, size: int, wait: float) -> bool:
     """Create a trial stream. Returns false if a quota has no space for it. Raises ApiError."""
-    try:
-        await js.create_stream({**probe, "max_bytes": size or -1}, wait)
-    except ApiError as exc:
-        if exc.err_code not in (*FULL, _STREAM_FULL):
-            raise
-        return False
-    return True
+    deadline = Deadline(UNTIL_OFFLINE)
+    while True:
+        try:
+            await js.create_stream({**probe, "max_bytes": size or -1}, wait)
+            return True
+        except ApiError as exc:
+            if exc.err_code not in (*FULL, _STREAM_FULL):
+                raise
+            return False
+        except RequestTimeoutError:
+            if not (js.servers.may_go_to_crashed(probe) and deadline.left):
+                raise
+        # The restore would go there too. While this run waits, the old stream still serves its clients.
+        with meter.waiting("Waiting for the cluster to stop placing streams on a server that is down"):
+            await discard_probe(js, probe["name"])
 
 
 @contextlib.asynccontextmanager
