@@ -81,10 +81,14 @@ class Flow:
         """
         self._sample = None
         if self.is_busy or self._cut:
-            self.speed = Speed(min((self.speed or _ASSUMED).rate, _ASSUMED.rate) / _SHRINK)
-            self.probed = self._cut = True
+            self.shrink()
         elif self.speed is not None:
             self.speed = Speed(min(self.speed.rate, _ASSUMED.rate))
+
+    def shrink(self) -> None:
+        """The path cannot buffer the window. Later transfers get a smaller one."""
+        self._sample, self.speed = None, Speed(min((self.speed or _ASSUMED).rate, _ASSUMED.rate) / _SHRINK)
+        self.probed = self._cut = True
 
     def arrived(self, size: int) -> None:
         """Count a chunk."""

@@ -23,6 +23,19 @@ class OccupiedError(RestoreError):
     """Somebody created or changed the stream after this attempt had looked at it. The next attempt starts over."""
 
 
+class ChunksLostError(RestoreError):
+    """A part of the snapshot has not reached the server. A smaller window can help."""
+
+    error = "chunks_lost"
+
+    def __init__(self, stream: str) -> None:
+        super().__init__(
+            f"Cannot restore stream {stream}: data was lost on its way to the server that stores it. Servers drop data "
+            "that approaches max_pending if they have no_fast_producer_stall. Check their logs, and run again with "
+            "in_flight set to 1."
+        )
+
+
 def nothing_done(results: t.Sequence[RestoreResult], selection: Selection) -> RestoreError | None:
     """The error of a run over an account that restored no stream, or no message that the options select."""
     return _nothing_restored(results) or _nothing_selected(results, selection)

@@ -23,6 +23,7 @@ from .._nats.hops import chunk_size, suspicion, unheard
 from .._nats.shapes import read_answer
 from .._nats.window import open_window
 from .._repository.errors import RestoreError, StalledError
+from .errors import ChunksLostError
 
 # Seconds to send the first chunk again. The server can answer before it is ready to receive data.
 _FIRST_CHUNK_PATIENCE, _FIRST_CHUNK_STEP = 4.0, 0.02
@@ -98,9 +99,7 @@ class Sender:
         self._inbox = listening.enter_context(self._connection.replies(self._on_answer))
         unwatch = self._connection.watch(self._on_connection)
         try:
-            await self._send_chunks(read, small)
-            if self._sent > 1:
-                await self._wait(self._drained(), self._upload.stall_timeout)
+            await self._transfer(read, small)
             arrived()
             await self._connection.publish(self._subject, b"", reply=f"{self._inbox}end")
             return await self._wait_for_the_end()
@@ -113,6 +112,22 @@ class Sender:
                 if future.done() and not future.cancelled():
                     future.exception()  # marks it as seen: asyncio warns about errors that nobody read
             listening.close()
+
+    async def _transfer(self, read: t.Callable[[int], bytes], small: bool) -> None:
+        try:
+            await self._send_chunks(read, small)
+            if self._sent > 1:
+                await self._wait(self._drained(), self._upload.stall_timeout)
+        except RestoreError as exc:
+            # A server that drops a chunk reports no responders, as if the restore had ended. After the last chunks,
+            # only another one shows that it has not.
+            if exc.error == "restore_dropped" and self._answered:
+                try:
+                    await self._connection.request(self._subject, b"-", timeout=_GRACE)
+                except NatsError:
+                    raise exc from None
+                raise ChunksLostError(self._stream) from exc
+            raise
 
     async def _wait_for_the_end(self) -> bytes:
         """Wait for the last answer. That can take long, so ask now and then whether the server is still alive."""
@@ -228,6 +243,8 @@ class Sender:
         except NatsError as exc:
             self._fail(exc)
             return
+        if not dropped and int(index) > self._answered + 1:
+            self._fail(ChunksLostError(self._stream))  # the receiver answers in order, so it has missed one
         self._connection.flow.arrived(self._sizes.popleft())
         if index == "1" and not self._first.done():
             self._first.set_result(not dropped)

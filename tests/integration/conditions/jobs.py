@@ -162,7 +162,9 @@ class Jobs:
         scene = self.scene
         names = scene.names()
         before = scene.picture(names)
-        items = _items(scene.nodes)
+        # The cluster also lists a consumer that it has assigned to a server which was down at that moment.
+        listed = scene.patiently(lambda: oracle.request(scene, "CONSUMER.NAMES.S"), "the consumers").get("consumers")
+        items = {*_items(scene.nodes), *(f"APP > S > {name}" for name in listed or ())}
         victim = scene.victim = scene.victim or scene.nodes[-1]
         victim.kill()
         accounts = [{"name": name.upper(), **scene.setup.module_options(name)} for name in ("app", "other")]

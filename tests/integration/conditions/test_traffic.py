@@ -107,3 +107,41 @@ def test_a_snapshot_that_exceeds_max_pending(make_server, tmp_path):
     rounds.backup_stream(server, tmp_path / "S", "S")
     assert rounds.info(tmp_path / "S", "full")["valid"]
     assert rounds.manifest(tmp_path / "S")["state"]["messages"] == 150
+
+
+def test_servers_that_drop_chunks_instead_of_stalling_the_sender(make_server, make_cluster, tmp_path):
+    """The route to the stream's server buffers less than our window, so most first transfers overflow it."""
+    server = make_server()
+    rounds.create_stream(server, "S")
+    rounds.publish(server, "S.a", *(os.urandom(200_000) for _message in range(60)))
+    rounds.backup_stream(server, tmp_path / "S", "S")
+    cluster = make_cluster(tags={"n3": ["far"]}, extra={"max_pending": 1 << 20, "no_fast_producer_stall": True})
+    options = {"servers": [cluster.node("n1").url], "placement": {"tags": ["far"]}}
+    saved = oracle.stream_info(server, "S")["state"]
+    for _round in range(3):
+        rounds.delete_all(cluster)
+        rounds.restore_stream(cluster, tmp_path / "S", **options)
+        state = oracle.stream_info(cluster, "S")["state"]
+        assert (state["messages"], state["bytes"]) == (saved["messages"], saved["bytes"])
+
+
+@pytest.mark.lines
+def test_a_lost_chunk_of_a_restore(make_server, tmp_path):
+    server = make_server()
+    rounds.create_stream(server, "S")
+    rounds.publish(server, "S.a", *(os.urandom(1000) for _message in range(90)))
+    rounds.backup_stream(server, tmp_path / "S", "S")
+    saved = oracle.fetch(server, "S")
+    rounds.delete_all(server)
+    faults = []
+
+    def drop(point, _running):
+        if point.name.endswith("send.publish:chunk#2"):
+            faults.append(point)
+            return "timeout"
+        return ""
+
+    options = {"path": str(tmp_path / "S"), "chunk_size": 20_000}
+    result = drive("stream_restore", {**server.connection(), **options}, drop)
+    assert (len(faults), result.get("failed")) == (1, None), result["msg"]
+    assert oracle.fetch(server, "S") == saved
