@@ -15,5 +15,6 @@ bugfixes:
   - A replicated stream can be replaced or merged in a cluster that has reached ``max_ha_assets``. Errors name that limit.
   - A merge no longer refuses a stream because a consumer is just being created or deleted.
   - A restore repeats a transfer with a smaller window if servers with ``no_fast_producer_stall`` have dropped a part of it.
+  - A restore warns with ``consumer_missing`` about a consumer that ``max_ha_assets`` has left without its replicas.
   - Backups succeed on servers with a ``max_pending`` below 8 MiB, from nats-server 2.12.5. Older servers' errors name the limit.
   - A stream with consumers can be backed up while the cluster has no meta leader.

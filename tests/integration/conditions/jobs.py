@@ -120,6 +120,10 @@ class Jobs:
         else:
             done = self._module(f"{kind}_restore", **options)
             failed = done.get("failed")
+        if not failed and self._names_broken_worker(done):
+            self.refusals.append(f"{kind} {operation}")
+            self.scene.delete(["S"])
+            return
         if not failed:
             if differences := self._differences(wanted, names):
                 self.findings.append(f"{kind} {operation}: it succeeds, but {differences}. {done.get('warning_kinds')}")
@@ -138,6 +142,15 @@ class Jobs:
         self._judge(f"{kind} {operation}", done["msg"], failure or self._differences(saved, names))
         if failure:
             self.scene.delete(names)
+
+    def _names_broken_worker(self, result):
+        """Whether we warn about the worker, and a server has no Raft group for it. The CLI does not notice that."""
+        warned = any(
+            (one["code"], one["consumer"]) == ("consumer_missing", "worker") for one in result["warning_details"]
+        )
+        streams = (node.streams().get("S", {}) for node in self.scene.others) if warned else ()
+        replicas = (one for stream in streams for one in stream.get("consumer_detail") or () if one["name"] == "worker")
+        return self.case.replicas > 1 and any(not one["cluster"].get("raft_group") for one in replicas)
 
     def _are_unresponsive(self, message):
         """Whether the error blames consumers, and only such that did not respond to their own clients either."""

@@ -145,3 +145,20 @@ def test_a_lost_chunk_of_a_restore(make_server, tmp_path):
     result = drive("stream_restore", {**server.connection(), **options}, drop)
     assert (len(faults), result.get("failed")) == (1, None), result["msg"]
     assert oracle.fetch(server, "S") == saved
+
+
+@pytest.mark.parametrize(("version", "alone"), [("2.11.17", 2), ("2.14.11", 2), ("2.15.4", 0)])
+def test_consumers_beyond_max_ha_assets_are_named(make_server, make_cluster, tmp_path, version, alone):
+    """The cluster checks the limit for the stream alone. Other clients can also take the rest during a restore."""
+    server, names = make_server(version=version), ["a", "b", "c", "d"]
+    rounds.create_stream(server, "S")
+    rounds.create_consumers(server, "S", names)
+    rounds.publish(server, "S.a", b"job")
+    rounds.backup_stream(server, tmp_path / "S", "S")
+    cluster = make_cluster(version=version, extra={"jetstream": {"limits": {"max_ha_assets": 3}}})
+    done = rounds.restore_stream(cluster, tmp_path / "S", replicas=3, settle_timeout=10)
+    named = {one["consumer"] for one in done["warning_details"] if one["code"] == "consumer_missing"}
+    # A consumer without a Raft group may not respond to the API.
+    details = [one for node in cluster.nodes for one in node.streams()["S"]["consumer_detail"]]
+    assert named == {one["name"] for one in details if not one["cluster"].get("raft_group")}
+    assert len(named) >= alone

@@ -27,6 +27,7 @@ from ..._nats.errors import (
 from ..._nats.known_fields import supported_consumer_config
 from ..._nats.metadata import starting_at
 from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo
+from ..._nats.replicas import group_view
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup
 from ..._repository.manifest import ConsumerRecord
@@ -155,8 +156,30 @@ async def finish_consumers(
     present = {*silent, *found}
     warnings += ephemeral_left_out(stream, backup.consumers, [record.name for record in records], present)
     if js.clustered and int(info.config.get("num_replicas") or 1) > 1:
+        warnings += _without_raft_group(js, stream, listing.items)
         await _wait_for_pending(js, stream, records)
     return created, warnings
+
+
+def _without_raft_group(js: JetStream, stream: str, consumers: t.Iterable[ConsumerInfo]) -> list[Note]:
+    """A server that has reached `max_ha_assets` starts a replicated consumer anyway, alone, and only logs that."""
+    if js.servers.meta_leader.shows_new_replicas:
+        return []  # every restored consumer starts alone, and then gets its replicas beyond that limit
+    groups = (
+        (one.name, group_view(one.cluster)) for one in consumers if one.durable and one.config.get("num_replicas") != 1
+    )
+    alone = {name: group.leader for name, group in groups if group.leader and not group.others}
+    return [
+        Note(
+            "consumer_missing",
+            f"consumer {stream} > {name} was restored, but is not replicated and can stop responding. Server {server} "
+            "has probably reached max_ha_assets. Raise that limit, then restart the servers one at a time.",
+            cause="not_replicated",
+            stream=stream,
+            consumer=name,
+        )
+        for name, server in alone.items()
+    ]
 
 
 async def _wait_for_pending(js: JetStream, stream: str, records: t.Sequence[ConsumerRecord]) -> None:
