@@ -219,11 +219,15 @@ API_ERROR_WORDS: dict[int, str] = {
 }
 
 
-#: Parts of a placement error. The first is the only trace of `max_ha_assets`.
-HA_LIMIT, PEER_OFFLINE = "miscellaneous issue", "peer offline"
+#: Parts of a placement error.
+PEER_OFFLINE = "peer offline"
+#: The only traces of `max_ha_assets`: from the meta leader, and from a server that it has chosen by outdated counts.
+HA_LIMITS = ("miscellaneous issue", "system limit reached")
 _PLACEMENT = {
     PEER_OFFLINE: "Start the offline servers, or use fewer replicas",
-    HA_LIMIT: "A server has probably reached max_ha_assets. Raise it, or delete replicated streams or consumers",
+    **dict.fromkeys(
+        HA_LIMITS, "A server has probably reached max_ha_assets. Raise it, or delete replicated streams or consumers"
+    ),
 }
 
 

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from .errors import HA_LIMIT, PEER_OFFLINE, ApiError
+from .errors import HA_LIMITS, PEER_OFFLINE, ApiError
 from .release_lines import ServerText
 
 #: The account or the server has too little memory or storage.
@@ -26,9 +26,9 @@ def lacks_space(exc: ApiError) -> bool:
 
 def lacks_ha_assets(exc: ApiError) -> bool:
     """Whether the servers have as many Raft groups as `max_ha_assets` allows, and no offline one is the obstacle."""
-    return exc.err_code == NO_PEERS and HA_LIMIT in exc.description and PEER_OFFLINE not in exc.description
+    return any(text in exc.description for text in HA_LIMITS) and PEER_OFFLINE not in exc.description
 
 
 def is_stale(exc: Exception) -> bool:
     """Whether a cluster found no servers with capacity. It may not have noticed yet that a stream is gone."""
-    return isinstance(exc, ApiError) and exc.err_code == NO_PEERS and (lacks_space(exc) or lacks_ha_assets(exc))
+    return isinstance(exc, ApiError) and ((exc.err_code == NO_PEERS and lacks_space(exc)) or lacks_ha_assets(exc))

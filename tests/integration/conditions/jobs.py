@@ -32,7 +32,7 @@ CAUSES = {
     r"Disconnected due to": r"max_pending",
     # The cluster has assigned the stream to the crashed server.
     r"restore failed: context deadline exceeded": r"a server that is down|Check that the servers are online",
-    r"no suitable peers for placement, miscellaneous": r"max_ha_assets",
+    r"no suitable peers for placement, miscellaneous|system limit reached": r"max_ha_assets",
 }
 #: Backups of each tool while consumers come and go, because only some of them meet one that is closing.
 _REPEATS = 8

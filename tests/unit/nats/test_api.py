@@ -420,6 +420,15 @@ async def test_a_placement_is_repeated_until_a_restarted_server_has_reported() -
     assert await js.restore("S", {"config": {"name": "S"}}, timeout=5) == "$JS.SNAPSHOT.RESTORE.S.x"
 
 
+async def test_a_server_at_max_ha_assets_is_asked_again_and_named() -> None:
+    full = {"error": {"code": 500, "err_code": 10049, "description": "system limit reached"}}
+    answers = [full, stream("A"), full]
+    js, _connection = client(lambda *_request: answers.pop(0))
+    assert (await js.create_stream({"name": "A"})).name == "A"
+    with pytest.raises(ApiError, match="max_ha_assets"):
+        await js.create_stream({"name": "A"}, wait=0)
+
+
 async def test_a_request_is_repeated_until_the_meta_leader_knows_a_restored_stream() -> None:
     answers = [failure(10059), failure(10059), stream("A")]
     js, _connection = client(lambda subject, body: answers.pop(0), info=CLUSTERED)

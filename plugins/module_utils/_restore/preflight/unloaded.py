@@ -21,6 +21,7 @@ from ..._cluster.findings.unloadable import configure
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.model import Json, StreamInfo
+from ..._nats.space import lacks_ha_assets
 from ..._repository.checks.compare import MARKER, state_of
 from ..._repository.errors import RestoreError
 from ..job import RestoreJob
@@ -117,7 +118,7 @@ async def _create(js: JetStream, config: Json, wanted: Json) -> StreamInfo | Non
         except ApiError as exc:
             if exc.err_code == _MAX_BYTES_REQUIRED and "max_bytes" not in config:
                 return await _create(js, {**config, "max_bytes": wanted.get("max_bytes") or -1}, wanted)
-            if exc.err_code == _STORE_FAILED:
+            if exc.err_code == _STORE_FAILED and not lacks_ha_assets(exc):
                 raise RestoreError(
                     f"Did not restore stream {config['name']}: the server cannot open the stream's directory "
                     f"({exc.description}). It may hold messages under another encryption key. Find the cause in the "
