@@ -120,6 +120,7 @@ class Jobs:
         else:
             done = self._module(f"{kind}_restore", **options)
             failed = done.get("failed")
+        self.scene.restored_at = time.monotonic()
         if not failed and self._names_broken_worker(done):
             self.refusals.append(f"{kind} {operation}")
             self.scene.delete(["S"])
@@ -138,6 +139,7 @@ class Jobs:
             self.refusals.append(f"{kind} {operation}")
             return
         failure = self._cli("backup", "restore", kind, self.folder / kind)
+        self.scene.restored_at = time.monotonic()
         saved = {name: self.saved[name] for name in names}
         self._judge(f"{kind} {operation}", done["msg"], failure or self._differences(saved, names))
         if failure:

@@ -21,7 +21,7 @@ from servers import bulk, oracle
 from servers.server import Endpoint, wait_for
 
 ADVISORIES = "ADVISORIES"
-_SETTLE, _STATS, _READ_ALL = 90.0, 31.0, 1000
+_SETTLE, _STATS, _CHECKED, _READ_ALL = 90.0, 31.0, 5.5, 1000
 _NO_STREAM, _NO_CONSUMER = 10059, 10014
 
 
@@ -35,6 +35,7 @@ class Scene(Endpoint):
         self.victim = None
         #: Short-lived consumers that their own clients could not yet create and delete.
         self.unresponsive = set()
+        self.restored_at = 0.0
 
     @property
     def others(self):
@@ -180,6 +181,9 @@ class Scene(Endpoint):
         return sum(one["state"]["messages"] for one in found if one)
 
     def delete(self, names):
+        # A server checks the consumers of a restore 5 s later, and would assign a deleted one to the next stream.
+        time.sleep(max(self.restored_at + _CHECKED - time.monotonic(), 0) * self.case.clustered)
+
         def work():
             for name in set(names) & set(oracle.stream_names(self)):
                 oracle.ask(self, f"STREAM.DELETE.{name}")
