@@ -72,7 +72,9 @@ class Scene(Endpoint):
             oracle.ask(self, f"STREAM.CREATE.N{number}", {"name": f"N{number}", "num_replicas": 3}, "other")
 
     def _create(self, name, **config):
-        oracle.ask(self, f"STREAM.CREATE.{name}", {"name": name, "num_replicas": self.case.replicas, **config})
+        # A server that has just connected gets no replica until it has reported its resources.
+        config = {"name": name, "num_replicas": self.case.replicas, **config}
+        self.patiently(lambda: oracle.ask(self, f"STREAM.CREATE.{name}", config), f"the stream {name}")
         if self.case.clustered:
             self.endpoint.settle(name)
 
