@@ -59,16 +59,21 @@ class Application:
         with contextlib.suppress(NoStreamResponseError):
             return self.client.call(self.client.js.publish(subject, b"0"))
 
-    def take(self, stream: str, name: str, most: int = 100) -> list[int]:
-        """Acknowledge the pending messages, and return their sequences."""
+    def take(self, stream: str, name: str, count: int) -> list[int]:
+        """Acknowledge the next messages, and return their sequences."""
         found, client = [], self.client
-        for _message in range(min(most, self.ask(f"CONSUMER.INFO.{stream}.{name}")["num_pending"])):
+        for _message in range(count):
             message = client.call(
                 client.client.request(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{name}", b"1", 10, old_style=True)
             )
             client.call(message.ack_sync(10))
             found.append(message.metadata.sequence.stream)
         return found
+
+    def assert_delivers(self, stream: str, name: str, sequences: list[int]) -> None:
+        """`num_pending` cannot say how many to take: a server acknowledges a publish before it updates that count."""
+        assert self.take(stream, name, len(sequences)) == sequences, name
+        assert self.ask(f"CONSUMER.INFO.{stream}.{name}")["num_pending"] == 0, name
 
     def redeclare(self) -> None:
         """The server rejects a create request that differs from what exists."""
@@ -116,8 +121,8 @@ def deploy(app: Application) -> None:
 def assert_deployed(app: Application) -> None:
     app.redeclare()
     app.publish("refunds.x")
-    assert app.take("EVENTS", "refunds") == [6]
-    assert app.take("EVENTS", "billing") == [1, 2, 3, 4, 5, 6]
+    app.assert_delivers("EVENTS", "refunds", [6])
+    app.assert_delivers("EVENTS", "billing", [1, 2, 3, 4, 5, 6])
 
 
 @pytest.mark.parametrize("source", ["meta group", "saved cluster state", "meta group after a wait"])
@@ -210,7 +215,7 @@ def test_every_kind_of_change_is_kept(app: Application, tmp_path: Path, hold: st
     assert dropped == {"KV_b": 2, "SHORT": 1}
     assert_deployed(app)
     app.publish("LOG.a")
-    assert {name: app.take(stream, name) for stream, name in app.consumers if stream == "LOG"} == {
+    expected = {
         "kept": [3, 4, 5, 6, 7],
         "changed": [3, 5, 7],
         "recreated": [1, 2, 3, 4, 5, 6, 7],
@@ -221,7 +226,10 @@ def test_every_kind_of_change_is_kept(app: Application, tmp_path: Path, hold: st
         "from4": [4, 5, 6, 7],
         "saved": [5, 6, 7],
     }
-    assert app.take("JOBS", "a") == [1, 3, 5, 6]
+    assert {name for stream, name in app.consumers if stream == "LOG"} == set(expected)
+    for name, sequences in expected.items():
+        app.assert_delivers("LOG", name, sequences)
+    app.assert_delivers("JOBS", "a", [1, 3, 5, 6])
     wait_for(lambda: app.ask("STREAM.INFO.COPY")["state"]["messages"] == 4, 60, "the sourced message")
     assert app.run("recover", path)["changed"] is False
 
@@ -245,7 +253,7 @@ def test_a_killed_recovery_keeps_the_changes(app: Application, tmp_path: Path, p
     kill_at("account_recover", {**app.cluster.connection(), "path": str(tmp_path / "APP")}, point)
     assert kit.warned(app.run("recover", tmp_path / "APP"), code="messages_gone", messages=1)
     app.redeclare()
-    assert app.take("EVENTS", "billing") == [2, 3, 4, 5]
+    app.assert_delivers("EVENTS", "billing", [2, 3, 4, 5])
 
 
 @pytest.mark.parametrize("killed", [False, True])
@@ -304,7 +312,7 @@ def test_a_recreated_stream_keeps_its_definition_and_gets_a_warning(app: Applica
         warned = kit.warned(app.run(module, tmp_path / "APP"), code="deleted_messages_back", last_seq=5)
         assert bool(warned) == (app.cluster.setup.options.line >= (2, 12))
     app.redeclare()
-    assert app.take("EVENTS", "worker") == [1, 2, 3, 4, 5]
+    app.assert_delivers("EVENTS", "worker", [1, 2, 3, 4, 5])
 
 
 def test_a_new_consumer_of_a_surviving_stream_resumes_at_its_saved_position(app: Application, tmp_path: Path) -> None:
@@ -320,7 +328,7 @@ def test_a_new_consumer_of_a_surviving_stream_resumes_at_its_saved_position(app:
     app.cluster.start()
     app.cluster.settle("LOG")
     app.run("recover", tmp_path / "APP", last_picture=str(state))
-    assert app.take("LOG", "late") == [4, 5]
+    app.assert_delivers("LOG", "late", [4, 5])
 
 
 @pytest.mark.min_server("2.15")
