@@ -147,6 +147,12 @@ def test_a_lost_chunk_of_a_restore(make_server, tmp_path):
     assert oracle.fetch(server, "S") == saved
 
 
+def without_raft_group(cluster):
+    """From the monitoring ports, because such a consumer may not respond to the API."""
+    details = [one for node in cluster.nodes for one in node.streams()["S"]["consumer_detail"]]
+    return {one["name"] for one in details if not one["cluster"].get("raft_group")}
+
+
 @pytest.mark.parametrize(("version", "alone"), [("2.11.17", 2), ("2.14.11", 2), ("2.15.4", 0)])
 def test_consumers_beyond_max_ha_assets_are_named(make_server, make_cluster, tmp_path, version, alone):
     """The cluster checks the limit for the stream alone. Other clients can also take the rest during a restore."""
@@ -158,7 +164,18 @@ def test_consumers_beyond_max_ha_assets_are_named(make_server, make_cluster, tmp
     cluster = make_cluster(version=version, extra={"jetstream": {"limits": {"max_ha_assets": 3}}})
     done = rounds.restore_stream(cluster, tmp_path / "S", replicas=3, settle_timeout=10)
     named = {one["consumer"] for one in done["warning_details"] if one["code"] == "consumer_missing"}
-    # A consumer without a Raft group may not respond to the API.
-    details = [one for node in cluster.nodes for one in node.streams()["S"]["consumer_detail"]]
-    assert named == {one["name"] for one in details if not one["cluster"].get("raft_group")}
+    assert named == without_raft_group(cluster)
     assert len(named) >= alone
+
+    cluster.setup.options.extra["jetstream"]["limits"]["max_ha_assets"] = 10
+    for node in cluster.nodes:
+        node.restart(wait=False)
+        node.wait_listening()
+        cluster.wait_meta_leader()
+        cluster.wait_stream_current("S")
+    cluster.wait_ready()
+    cluster.settle("S")
+    assert without_raft_group(cluster) == set()
+    for name in names:
+        info = oracle.ask(cluster, f"CONSUMER.INFO.S.{name}")
+        assert (info["num_pending"], len(info["cluster"]["replicas"])) == (1, 2)

@@ -173,7 +173,8 @@ def _without_raft_group(js: JetStream, stream: str, consumers: t.Iterable[Consum
         Note(
             "consumer_missing",
             f"consumer {stream} > {name} was restored, but is not replicated and can stop responding. Server {server} "
-            "has probably reached max_ha_assets. Raise that limit, then restart the servers one at a time.",
+            "has probably reached max_ha_assets. Raise that limit, then restart the servers one at a time. The first "
+            "can fail its health check until the second has restarted.",
             cause="not_replicated",
             stream=stream,
             consumer=name,
