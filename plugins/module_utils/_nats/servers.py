@@ -17,6 +17,7 @@ import typing as t
 
 from .._base.shapes import parse_json
 from .._base.waiting import within
+from .account_limits import replicas_of
 from .answers import placement_obstacle
 from .connection import Connection
 from .errors import ConnectionLostError, NatsError
@@ -190,7 +191,7 @@ class Survey:
 
     def may_go_to_crashed(self, config: Json) -> bool:
         """Whether the only replica of a new stream can be placed on a server that is down."""
-        return self.degraded and int(config.get("num_replicas") or 1) == 1
+        return self.degraded and replicas_of(config) == 1
 
     def fitting(self, placement: Json) -> list[Server]:
         """The servers that can get a stream with this placement. Without a cluster in it, the own one is first."""

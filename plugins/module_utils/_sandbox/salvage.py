@@ -419,7 +419,7 @@ async def _refused_as_replicated(root: str, streams: t.Sequence[Stored], options
     """Let a private server load the configurations of one account's streams, without their messages."""
     scratch = Scratch(temporary_directory())
     try:
-        _copy_configurations(root, scratch.path, streams)
+        _copy_configurations(root, scratch.path, (one.path for one in streams))
         async with _server(scratch.path, streams[0].account, options) as server:
             log = server.log(_LINES)
     finally:
@@ -431,17 +431,14 @@ async def _refused_as_replicated(root: str, streams: t.Sequence[Stored], options
     ]
 
 
-def _copy_configurations(root: str, copy: str, streams: t.Sequence[Stored]) -> None:
-    for one in streams:
-        for directory in (one.path, *(os.path.join(one.path, "obs", name) for name in one.consumers)):
-            _copy_configuration(os.path.join(root, directory), os.path.join(copy, directory))
-
-
-def _copy_configuration(source: str, target: str) -> None:
-    make_directories(target)
-    for name in _CONFIGURATION:
-        if is_regular(os.path.join(source, name)):
-            replace_file(os.path.join(target, name), read_bytes(os.path.join(source, name), STORE_FILE))
+def _copy_configurations(root: str, copy: str, paths: t.Iterable[str]) -> None:
+    """`paths`: the directories of streams or consumers, relative to both stores."""
+    for path in paths:
+        make_directories(os.path.join(copy, path))
+        for name in _CONFIGURATION:
+            source = os.path.join(root, path, name)
+            if is_regular(source):
+                replace_file(os.path.join(copy, path, name), read_bytes(source, STORE_FILE))
 
 
 # ------------------------------------------------------------
@@ -480,7 +477,9 @@ async def _fence_encrypted(copy: str, streams: t.Sequence[Stored], options: Salv
     stored, account, fenced = {one.stream: one for one in streams}, streams[0].account, []
     scratch = Scratch(temporary_directory())
     try:
-        _copy_configurations(copy, scratch.path, streams)
+        for one in streams:
+            consumers = (os.path.join(one.path, "obs", name) for name in one.consumers)
+            _copy_configurations(copy, scratch.path, (one.path, *consumers))
         async with (
             _server(scratch.path, account, options) as server,
             Session(make_options(server.connection(account))) as session,
@@ -492,8 +491,7 @@ async def _fence_encrypted(copy: str, streams: t.Sequence[Stored], options: Salv
                     with contextlib.suppress(ApiError):  # a sealed stream takes no update, and no message either
                         await session.js.update_stream(SALVAGING.close(info.config))
                         fenced.append(stored[info.name].path)
-        for path in fenced:
-            _copy_configuration(os.path.join(scratch.path, path), os.path.join(copy, path))
+        _copy_configurations(scratch.path, copy, fenced)
     finally:
         scratch.remove()
 
