@@ -181,6 +181,8 @@ class SystemAccountError(JetStreamUnavailableError):
 NO_ACCOUNT = 10035
 NOT_ENABLED_FOR_ACCOUNT = 10039
 CONSUMER_NOT_FOUND = 10014
+#: The cluster has marked all servers of a stream offline.
+STREAM_OFFLINE = 10118
 #: The deliver policy of a consumer does not allow CONSUMER.RESET to this sequence.
 INVALID_RESET = 10204
 #: The account has tiers, and none for this number of replicas.
@@ -229,6 +231,7 @@ _PLACEMENT = {
         HA_LIMITS, "A server has probably reached max_ha_assets. Raise it, or delete replicated streams or consumers"
     ),
 }
+_OFFLINE = ". Its servers are down. Start one of them, or remove them with the node_loss runbook."
 
 
 def placement_remedy(description: str) -> str:
@@ -241,8 +244,9 @@ def api_error(what: str, error: dict[str, t.Any]) -> ApiError:
     """Build the error for a JetStream `error` object: `{"code", "err_code", "description"}`."""
     description = str(error.get("description", "unknown error"))
     err_code = error.get("err_code")
+    remedy = _OFFLINE if err_code == STREAM_OFFLINE else placement_remedy(description)
     return ApiError(
-        f"{what}: {description} ({err_code}){placement_remedy(description)}",
+        f"{what}: {description} ({err_code}){remedy}",
         err_code=err_code,
         code=error.get("code"),
         description=description,

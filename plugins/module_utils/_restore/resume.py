@@ -15,7 +15,7 @@ from .._nats.model import StreamInfo
 from .._nats.unfinished import merging_set, with_own_subjects
 from .errors import OccupiedError
 from .job import RestoreJob
-from .live.delete import delete_probe
+from .live.delete import delete_probe, discard_probe
 from .live.fence import give_subjects_back
 from .live.marker import RestoreLock, marker_of, require_other_run_ended
 from .live.reservation import Reservation
@@ -37,9 +37,16 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
     if info is not None and marker_of(info):
         info = await _after_other_run(js, info, check=job.check)
     probes = {probe_name(name), *(trial_name(js, name, number) for number in range(TRIALS))}
-    for probe in [one.name for one in streams.items if one.name in probes and marker_of(one)]:
+    # One on a crashed server cannot show its marker, but a reservation there would still block the subjects.
+    silent = probes & streams.silent
+    for probe in [*(one.name for one in streams.items if one.name in probes and marker_of(one)), *sorted(silent)]:
         job = dataclasses.replace(job, target=job.target.with_stream(probe, None))
-        if not job.check:
+        if job.check:
+            continue
+        if probe in silent:
+            await lock()
+            await discard_probe(js, probe)
+        else:
             await delete_probe(js, probe)
     if job.check:
         return job.with_live(info)
@@ -62,6 +69,13 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
 def notes_on_reopening(job: RestoreJob) -> list[Note]:
     """A warning if an interrupted run has left the old stream behind a fence or a reservation. `recover` ends these."""
     info = job.listed
+    if probe_name(job.name) in job.target.streams.silent:
+        text = (
+            f"stream {job.name}: an interrupted run has reserved its subjects with a stream that does not respond, so "
+            "this run deletes that stream. If the interrupted run was a merge on another host, run it there again: "
+            "only its safety backup may have the newest messages."
+        )
+        return [Note("resumed", text, cause="reservation_unreadable", stream=job.name)]
     if info is None or marker_of(info) or not (_interrupted(info) or job.name in job.target.reserved):
         return []
     merging, _since = merging_set(info.config)

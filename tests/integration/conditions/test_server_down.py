@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 
 import pytest
@@ -13,6 +14,7 @@ from chaos.driver import drive
 from integration import rounds
 from integration.runbook import Runbooks
 from servers import oracle
+from servers.ansible import run_module
 
 pytestmark = pytest.mark.timeout(600)
 JOBS = [str(number).encode() for number in range(20)]
@@ -73,49 +75,108 @@ def test_a_crashed_server_that_the_cluster_still_chooses(make_cluster, tmp_path)
     assert {oracle.stream_info(cluster, name)["config"]["num_replicas"] for name in names} == {3}
 
 
+class Crashed:
+    """A 2.12 cluster, which prefers the server with the most free space. S has one replica and an older backup."""
+
+    def __init__(self, make_cluster, folder):
+        self.cluster = cluster = make_cluster(version="2.12.15", tags={name: [name] for name in ("n1", "n2", "n3")})
+        self.down = follower(cluster)
+        self.live = [node for node in cluster.nodes if node is not self.down]
+        self.reserve([self.down], 1 << 20)
+        rounds.create_stream(cluster, "S")
+        rounds.publish(cluster, "S.a", *JOBS)
+        rounds.backup_stream(cluster, folder / "S", "S")
+        self.saved = oracle.fetch(cluster, "S")
+        rounds.publish(cluster, "S.a", b"later")
+        self.id = self.down.monitor("/varz")["server_id"]
+        self.down.kill()
+        self.options = {**cluster.connection(), "servers": [node.url for node in self.live], "on_conflict": "replace"}
+        self.options.update(path=str(folder / "S"), safety_path=str(folder / "safety"))
+
+    def reserve(self, nodes, size):
+        rounds.delete(self.cluster, {node.name for node in nodes} & set(oracle.stream_names(self.cluster)))
+        for node in nodes:
+            rounds.create_stream(self.cluster, node.name, max_bytes=size, placement={"tags": [node.name]})
+        time.sleep(2)  # a server reports its usage at most once a second
+
+    def replace(self, first, later, action):
+        """From the request `first` on, the crashed server has the most free space. `action` runs at `later`."""
+        seen = []
+
+        def act(point, running):
+            if point.name.endswith(first):
+                self.reserve(self.live, 1 << 24)
+            elif point.name.endswith(later):
+                seen.append(action(running))
+            return ""
+
+        result = drive("stream_restore", self.options, act)
+        assert seen, result
+        return result
+
+    def kill_run(self, point):
+        assert self.replace(RESERVATION, point, lambda running: running.process.kill()) is None
+
+    def mark_offline(self):
+        """The cluster needs three minutes to notice a crash. The event of a server that stops has the same effect."""
+
+        async def send():
+            client = await oracle.connect(self.live[0], "sys")
+            await client.publish(f"$SYS.SERVER.{self.id}.SHUTDOWN", json.dumps({"name": self.down.name}).encode())
+            await client.drain()
+
+        oracle.run(send())
+
+    def assert_restored(self, result):
+        assert not result.get("failed"), result["msg"]
+        assert sorted(oracle.stream_names(self.cluster)) == ["S", "n1", "n2", "n3"]
+        assert oracle.fetch(self.cluster, "S") == self.saved
+
+
+TRIAL, RESERVATION = "trial.create:STREAM.CREATE#1", "reservation.make:STREAM.CREATE#1"
+CLEANUP = "delete.find_if_led:STREAM.INFO#1"
+
+
 @pytest.mark.parametrize("returns", [True, pytest.param(False, marks=pytest.mark.slow)])
 @pytest.mark.parametrize(
     ("first", "repeated"),
-    [
-        ("trial.create:STREAM.CREATE#1", "trial.create:STREAM.CREATE#2"),
-        ("reservation.make:STREAM.CREATE#1", "execute.announce:STREAM.RESTORE#2"),
-    ],
+    [(TRIAL, "trial.create:STREAM.CREATE#2"), (RESERVATION, "execute.announce:STREAM.RESTORE#2")],
     ids=["trial", "reservation"],
 )
 def test_one_replica_that_the_cluster_places_on_a_crashed_server(make_cluster, tmp_path, first, repeated, returns):
-    """From the request `first` on, that server has the most free space. On 2.12, that decides."""
-    cluster = make_cluster(version="2.12.15", tags={name: [name] for name in ("n1", "n2", "n3")})
-    down = follower(cluster)
-    live = [node for node in cluster.nodes if node is not down]
+    crashed = Crashed(make_cluster, tmp_path)
+    crashed.assert_restored(crashed.replace(first, repeated, lambda _running: returns and crashed.down.start()))
 
-    def reserve(nodes, size):
-        for node in nodes:
-            rounds.create_stream(cluster, node.name, max_bytes=size, placement={"tags": [node.name]})
-        time.sleep(2)  # a server reports its usage at most once a second
 
-    reserve([down], 1 << 20)
-    rounds.create_stream(cluster, "S")
-    rounds.publish(cluster, "S.a", *JOBS)
-    rounds.backup_stream(cluster, tmp_path / "S", "S")
-    saved, seen = oracle.fetch(cluster, "S"), []
-    rounds.publish(cluster, "S.a", b"later")
-    down.kill()
+def test_a_crashed_server_is_marked_offline_while_it_has_the_restore(make_cluster, tmp_path):
+    crashed = Crashed(make_cluster, tmp_path)
+    crashed.assert_restored(crashed.replace(RESERVATION, CLEANUP, lambda _running: crashed.mark_offline()))
 
-    def act(point, _running):
-        if point.name.endswith(first):
-            reserve(live, 1 << 24)
-        elif point.name.endswith(repeated):
-            seen.append(point)
-            if returns:
-                down.start()
-        return ""
 
-    options = {"servers": [node.url for node in live], "path": str(tmp_path / "S"), "on_conflict": "replace"}
-    result = drive("stream_restore", {**cluster.connection(), **options, "safety_path": str(tmp_path / "safety")}, act)
-    assert not result.get("failed"), result["msg"]
-    assert seen
-    assert sorted(oracle.stream_names(cluster)) == ["S", "n1", "n2", "n3"]
-    assert oracle.fetch(cluster, "S") == saved
+@pytest.mark.parametrize("offline", [False, True])
+def test_a_killed_run_has_left_its_reservation_on_a_crashed_server(make_cluster, tmp_path, offline):
+    crashed = Crashed(make_cluster, tmp_path)
+    crashed.kill_run("execute.announce:STREAM.RESTORE#1")
+    if offline:
+        crashed.mark_offline()
+    else:
+        crashed.reserve(crashed.live, 1 << 10)
+    result = run_module("jetstream_stream_restore", crashed.options)
+    crashed.assert_restored(result)
+    assert rounds.warned(result, "resumed", cause="reservation_unreadable")
+
+
+def test_a_killed_run_has_left_its_restore_on_a_crashed_server(make_cluster, tmp_path):
+    """Nothing shows that the stream there is not an application's, so only the operator may give it up."""
+    crashed = Crashed(make_cluster, tmp_path)
+    crashed.kill_run(CLEANUP)
+    crashed.mark_offline()
+    result = run_module("jetstream_stream_restore", crashed.options)
+    assert (result["failed"], result["changed"]) == (True, False)
+    assert "Its servers are down. Start one of them" in result["msg"]
+    crashed.down.start()
+    crashed.cluster.wait_meta_leader()
+    crashed.assert_restored(run_module("jetstream_stream_restore", crashed.options))
 
 
 def test_a_server_that_places_no_replica_on_an_offline_peer(make_cluster, tmp_path):

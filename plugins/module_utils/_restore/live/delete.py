@@ -15,7 +15,7 @@ from ..._base.changes import tracker
 from ..._base.paths import is_probe
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError, or_none
+from ..._nats.errors import STREAM_OFFLINE, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError, or_none
 from ..._nats.model import Json, StreamInfo
 from ..._repository.errors import ConflictError, LockedError
 from ..errors import OccupiedError
@@ -97,6 +97,13 @@ async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock
         )
 
 
+async def _find_if_led(js: JetStream, name: str) -> StreamInfo | None:
+    """A stream on a crashed server times out at first. Minutes later, the cluster reports it as offline."""
+    with contextlib.suppress(RequestTimeoutError):
+        return await or_none(js.find_stream(name), STREAM_OFFLINE)
+    return None
+
+
 async def remove_failed_restore(js: JetStream, name: str, presence: RestoreLock, *, unreceived: bool = False) -> None:
     """Remove what a failed restore of this run left on the server. Gives up silently if the server does not answer.
 
@@ -109,9 +116,7 @@ async def remove_failed_restore(js: JetStream, name: str, presence: RestoreLock,
             if await presence.others():
                 return
             # Right before the deletion, since an application can create the stream at any moment.
-            found = None
-            with contextlib.suppress(*((RequestTimeoutError,) if unreceived else ())):
-                found = await js.find_stream(name)
+            found = await (_find_if_led(js, name) if unreceived else js.find_stream(name))
             if found is not None and marker_of(found) != presence.marker:
                 return
             if found is not None or js.clustered:

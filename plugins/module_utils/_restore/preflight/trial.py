@@ -20,7 +20,7 @@ from ..._base.progress import meter
 from ..._base.waiting import Deadline
 from ..._nats.account_limits import replicas_of, reserved_by, reserved_like
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError, placement_remedy
+from ..._nats.errors import STREAM_OFFLINE, ApiError, PermissionDeniedError, RequestTimeoutError, placement_remedy
 from ..._nats.hops import chunk_size
 from ..._nats.model import Json, StreamInfo
 from ..._nats.servers import UNTIL_OFFLINE
@@ -222,7 +222,7 @@ async def require_leader(js: JetStream, stream: str, probe: str) -> None:
     except RequestTimeoutError:
         pass
     except ApiError as exc:
-        if exc.error != "no_quorum":
+        if exc.error != "no_quorum" and exc.err_code != STREAM_OFFLINE:
             raise
     raise RestoreError(
         f"Cannot restore stream {stream}: the cluster did not elect a leader for a probe stream. Nothing was changed. "

@@ -15,15 +15,13 @@ from ..._base.progress import meter
 from ..._base.text import listing as listing_of
 from ..._base.waiting import until
 from ..._nats.api import JetStream
-from ..._nats.errors import AnswerLostError, ApiError, RequestTimeoutError, or_none
+from ..._nats.errors import STREAM_OFFLINE, AnswerLostError, ApiError, RequestTimeoutError, or_none
 from ..._nats.model import Json, Listing, StreamInfo
 from ..._repository.errors import ConflictError
 
 PATIENCE = 2.0
 _INTERVAL = 0.5
 _AT_ONCE = 0.005
-#: "stream is offline"
-OFFLINE_CODE = 10118
 #: GONE: the stream does not exist. OFFLINE: the cluster knows that all its servers are dead, and refuses to update it.
 #: SILENT: nobody answers. ANSWERS: it has a leader.
 GONE, OFFLINE, SILENT, ANSWERS = "gone", "offline", "silent", "answers"
@@ -73,7 +71,7 @@ async def state_of(js: JetStream, name: str) -> str:
     except ApiError as exc:
         if exc.error == "stream_not_found":
             return GONE
-        if exc.err_code == OFFLINE_CODE:
+        if exc.err_code == STREAM_OFFLINE:
             return OFFLINE
         raise
     except RequestTimeoutError:

@@ -20,7 +20,7 @@ from ..._base.waiting import retried, until
 from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.definition import Definition
-from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
+from ..._nats.errors import STREAM_OFFLINE, ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.offline import is_generated
 from ..._nats.own_subjects import spellings
@@ -38,7 +38,7 @@ from ..preflight.checks import Servers
 from ..preflight.relax import trial_name
 from ..preflight.trial import ask_once, try_with_probe
 from . import definitions, recreated
-from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, SILENT, replace_unanswered, state_of
+from .dead_leader import ANSWERS, GONE, OFFLINE, PATIENCE, SILENT, replace_unanswered, state_of
 from .redefinition import Redefinition
 
 _PATIENCE_NEW = 15.0
@@ -304,7 +304,7 @@ class _Holding:
             if not await until(lambda: self._is_held(own), bool, _PATIENCE_NEW, pause=0.5):
                 raise
         except ApiError as exc:
-            if exc.err_code != OFFLINE_CODE:
+            if exc.err_code != STREAM_OFFLINE:
                 raise
             return False
         return True
