@@ -18,4 +18,5 @@ bugfixes:
   - A restore repeats a transfer with a smaller window if servers with ``no_fast_producer_stall`` have dropped a part of it.
   - A restore warns with ``consumer_missing`` about a consumer that ``max_ha_assets`` has left without its replicas.
   - Backups succeed on servers with a ``max_pending`` below 8 MiB, from nats-server 2.12.5. Older servers' errors name the limit.
+  - Before nats-server 2.15, a backup repeats a snapshot that the server aborts because the stream's limits have removed a message block.
   - A stream with consumers can be backed up while the cluster has no meta leader.

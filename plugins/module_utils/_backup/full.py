@@ -48,7 +48,7 @@ from .receive import Received, Receiver, fitted
 
 # The data has this name until its format is known.
 _DATA = "data"
-# Attempts at a snapshot with consumers.
+# Attempts at a snapshot that the traffic of the stream can abort.
 _SNAPSHOTS = 3
 # Bytes of a stream that is checked and written without a thread.
 _SMALL = 64 * 1024
@@ -70,7 +70,20 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
     """Take a snapshot into the empty directory `stage` and check it. Raises BackupError, NatsError, OSError."""
     # The window stays taken until its chunks have left the memory.
     async with fitted(js, source.info, options.transfer) as sizes:
-        return await _transfer(js, source, options, sizes, stage, worker)
+        for _attempt in range(_SNAPSHOTS):
+            try:
+                return await _transfer(js, source, options, sizes, stage, worker)
+            except (SnapshotError, VerificationError) as exc:
+                # A server gives up a V1 snapshot if the stream's limits remove a block before it has read that block.
+                if ServerText.BLOCK_GONE not in exc.message:
+                    raise
+                failure = exc
+            await worker.call(lambda: remove_file(os.path.join(stage, _DATA)))
+    raise type(failure)(
+        f"{failure.message} This happened in {_SNAPSHOTS} attempts. If the stream's limits remove messages faster than "
+        "the backup receives them, raise these limits, or run the backup closer to the server.",
+        values=failure.values,
+    ) from failure
 
 
 async def _transfer(

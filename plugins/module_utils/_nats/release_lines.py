@@ -24,6 +24,7 @@ class ServerText(str, enum.Enum):
     SNAPSHOT_IN_PROGRESS = "snapshot in progress"
     STORE_CLOSED = "store is closed"
     NO_CONSUMER_STATE = "failed to get consumer state"
+    BLOCK_GONE = "message block data missing"
     # Restores. With a V1 archive, all of them have the code 10062.
     CLOSED_PIPE = "closed pipe"
     OTHER_STORE = "does not match store"

@@ -11,6 +11,7 @@ import pytest
 
 from chaos.driver import drive
 from integration import rounds
+from integration.faults import fill, publish
 from servers import oracle
 from servers.ansible import run_module
 from servers.config import ENCRYPTION_KEY
@@ -179,3 +180,29 @@ def test_consumers_beyond_max_ha_assets_are_named(make_server, make_cluster, tmp
     for name in names:
         info = oracle.ask(cluster, f"CONSUMER.INFO.S.{name}")
         assert (info["num_pending"], len(info["cluster"]["replicas"])) == (1, 2)
+
+
+@pytest.mark.parametrize("version", ["2.10.29", "2.14.11"])
+def test_limits_remove_a_block_during_the_snapshot(make_server, tmp_path, version):
+    """Before 2.15, the server then ends the snapshot with an error. The stream has six blocks, more than a window."""
+    server, count, size = make_server(version=version), 700, 64 * 1024
+    fill(server, "S", count * size, message=size, max_msgs=count)
+    snapshots = []
+
+    def at(point, _running):
+        if "STREAM.SNAPSHOT.answer" in point.name:
+            snapshots.append(point)
+            if len(snapshots) <= 4:
+                publish(server, "S", count, size, point.name)
+        return ""
+
+    options = {**server.connection(), "stream": "S", "path": str(tmp_path / "S")}
+    result = drive("stream_backup", options, at)
+    assert (len(snapshots), result.get("failed")) == (3, True), result["msg"]
+    assert "raise these limits" in result["msg"]
+    result = drive("stream_backup", options, at)
+    assert (len(snapshots), result.get("failed")) == (5, None), result["msg"]
+    saved = oracle.fetch(server, "S")
+    rounds.delete_all(server)
+    rounds.restore_stream(server, tmp_path / "S")
+    assert oracle.fetch(server, "S") == saved
