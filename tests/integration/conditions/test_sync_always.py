@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import pytest
 
+from chaos.driver import kill_at
 from integration import rounds
 from servers import bulk, oracle
 from servers.config import User
@@ -32,3 +33,16 @@ def test_small_messages_are_restored(make_server, tmp_path, user, storage):
     target = make_server(extra=ALWAYS, users=(unprobed,))
     rounds.restore_stream(target, tmp_path / "S", as_user=user)
     assert rounds.differences(oracle.picture(source), oracle.picture(target)) == []
+
+
+@pytest.mark.parametrize("point", ["probe:STREAM.RESTORE.answer#1", "send:JS#2", "delete_probe:STREAM.DELETE#1"])
+def test_the_probe_of_a_killed_run_is_removed(make_cluster, tmp_path, point):
+    cluster = make_cluster()
+    rounds.create_stream(cluster, "S")
+    bulk.publish(cluster, ["S.a"] * 1000 + ["S.b"], bulk.reading)
+    rounds.backup_stream(cluster, tmp_path / "S", "S")
+    rounds.delete_all(cluster)
+    kill_at("stream_restore", {**cluster.connection(), "path": str(tmp_path / "S")}, point)
+    # A part of the stream needs no probe, which would take the name of the leftover.
+    rounds.restore_stream(cluster, tmp_path / "S", subjects=["S.b"])
+    assert oracle.stream_names(cluster) == ["S"]
