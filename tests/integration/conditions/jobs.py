@@ -25,11 +25,12 @@ from servers import Options, Server, oracle
 from servers.ansible import run_module
 from tools.checkout import CACHE
 
+_LOSS = "its backup is incomplete"
 #: What the CLI prints for a cause, and what our error must have then.
 CAUSES = {
     r"no suitable peers for placement, peer offline": r"only 2 responding servers|Start the offline servers",
     # The server cuts a client for which too much data waits.
-    r"Disconnected due to": r"max_pending",
+    rf"Disconnected due to|{_LOSS}": r"max_pending",
     # The cluster has assigned the stream to the crashed server.
     r"restore failed: context deadline exceeded": r"a server that is down|Check that the servers are online",
     r"no suitable peers for placement, miscellaneous|system limit reached": r"max_ha_assets",
@@ -94,10 +95,25 @@ class Jobs:
             for _repeat in range(repeats):
                 shutil.rmtree(theirs, ignore_errors=True)
                 failure = self._cli("backup", kind, *stream, theirs, *([] if stream else ["--force"]))
+                failure = failure or self._loss_in(theirs if stream else theirs / "S")
                 if bool(failure) == path.exists():
                     break
             self._judge(f"{kind} backup", f"{len(errors)} of {repeats}: {errors[0]}", failure)
         return path.exists()
+
+    def _restore_alone(self, paths):
+        """Let the CLI restore into an empty server. Returns its errors, and the messages of S there."""
+        with Server(Options(version=max(self.case.versions))) as server:
+            restores = [
+                self.cli.run(server, "backup", "restore", "stream", path, "--replicas=1", check=False) for path in paths
+            ]
+            stream = server.streams().get("S")
+        return "".join(one.stderr for one in restores if one.returncode), stream and stream["state"]["messages"]
+
+    def _loss_in(self, path):
+        """If the CLI loses its connection and is back in time for the last chunk, it exits with 0."""
+        messages, wanted = self._restore_alone([path])[1], oracle.stream_info(self.scene, "S")["state"]["messages"]
+        return "" if messages == wanted else f"{_LOSS}: {messages} of {wanted} messages"
 
     def restore(self, kind, names, operation="create"):
         wanted = {name: self.saved[name] for name in names}
@@ -165,12 +181,7 @@ class Jobs:
         options = {"path": str(self.folder / "account"), "server_binary": str(newest.program)}
         done = run_module("jetstream_backup_drill", options, timeout=_TIMEOUT)
         if done.get("failed"):
-            with Server(Options(version=max(self.case.versions))) as server:
-                restores = [
-                    self.cli.run(server, "backup", "restore", "stream", path, "--replicas=1", check=False)
-                    for path in (self.folder / "account").iterdir()
-                ]
-            self._judge("drill", done["msg"], "".join(one.stderr for one in restores if one.returncode))
+            self._judge("drill", done["msg"], self._restore_alone((self.folder / "account").iterdir())[0])
 
     def remove_peer(self):
         """Remove a dead server. A refusal is right if no other server has what it names as lost."""
