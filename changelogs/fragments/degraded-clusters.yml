@@ -14,6 +14,7 @@ bugfixes:
   - A salvage warns with ``consumer_missing`` about each consumer on the disk that the private server cannot load.
   - A replicated stream can be replaced or merged in a cluster that has reached ``max_ha_assets``. Errors name that limit.
   - A restore deletes the probe streams that an interrupted run has left on a server that is down. They blocked the stream's subjects.
+  - The restore of a V1 snapshot no longer fails with ``error restoring consumer`` if a client creates a consumer at that moment.
   - A merge no longer refuses a stream because a consumer is just being created or deleted.
   - A restore repeats a transfer with a smaller window if servers with ``no_fast_producer_stall`` have dropped a part of it.
   - A restore warns with ``consumer_missing`` about a consumer that ``max_ha_assets`` has left without its replicas.

@@ -23,7 +23,8 @@ from .._repository.checks import compare
 from .._repository.local.safety import REPLACED
 from .._repository.manifest import source_key
 from .._repository.results import RestoreResult
-from .._snapshot.rewrite.small_blocks import with_small_blocks
+from .._snapshot.rewrite.small_blocks import Read, with_small_blocks
+from .._snapshot.rewrite.v1_config import with_config
 from .delivery import Delivery
 from .errors import OccupiedError
 from .finalize import finish_stream, notes_on_loss
@@ -85,6 +86,8 @@ class Execution:
         self.announced = False
         #: The server has aborted a transfer, because one chunk took it too long.
         self.was_dropped = False
+        #: It has given one up, because a client was creating a consumer.
+        self.is_contended = False
         #: How many messages the verification has found expired.
         self.expired = 0
         self._paused = False
@@ -155,15 +158,16 @@ class Execution:
                 await asyncio.sleep(requests.pause)
         config = delivery.request(self._with_starts(requests.restore))
         # Before the request: after it, the server waits only 5 s for data.
-        read = (await delivery.data(config)).read
+        read: Read = (await delivery.data(config)).read
         small_blocks = self.plan.backup.format == "V2" and 0 < self.upload.chunk_size <= SMALL
         async with fitted(js, self.plan.backup.size, self.upload) as (upload, arrived):
-            subject = await self._announce(config)
-            answer = await Sender(js, name, subject, upload).send(
-                with_small_blocks(read, upload.chunk_size, messages=self.was_dropped) if small_blocks else read,
-                arrived,
-                small=self.plan.backup.size <= SMALL,
-            )
+            subject, sent = await self._announce(config)
+            if small_blocks:
+                read = with_small_blocks(read, upload.chunk_size, messages=self.was_dropped)
+            elif self.is_contended and self.plan.backup.format == "V1":
+                read = with_config(read, sent)
+            sender = Sender(js, name, subject, upload)
+            answer = await sender.send(read, arrived, small=self.plan.backup.size <= SMALL)
         js.restored[name] = time.monotonic()
         self._arrived = StreamInfo.parse(read_answer(answer, f"restore of {name}", "the final restore request", STREAM))
         self.phase = Phase.FINALIZE
@@ -314,8 +318,8 @@ class Execution:
             else []
         )
 
-    async def _announce(self, config: Json) -> str:
-        """Ask the server to restore the stream. Returns the subject that takes the data."""
+    async def _announce(self, config: Json) -> tuple[str, Json]:
+        """Ask the server to restore the stream. Returns the subject for the data, and the requested configuration."""
         js, job, name = self._js, self._job, self.plan.name
         metadata = {**(config.get("metadata") or {}), compare.MARKER: self._lock.marker}
         if config.get("subjects") and config["subjects"] != HOLD.subjects(name):
@@ -324,7 +328,7 @@ class Execution:
         try:
             async with self.home.directed(js, {**config, "metadata": metadata}) as (api, sent):
                 request, self.announced = {"config": sent, "state": self.plan.backup.state}, True
-                return await api.restore(name, request, timeout=timeout)
+                return await api.restore(name, request, timeout=timeout), sent
         except MisdirectedError:
             raise
         except RequestTimeoutError as exc:

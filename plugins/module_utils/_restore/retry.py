@@ -41,6 +41,8 @@ _PAUSE = 2.0
 _PLACING = 45.0
 # Unacknowledged chunks for a server that was too slow. Pings queue behind them, so more would lose the connection.
 _IN_FLIGHT = 16
+# The server has met the files of a consumer that a client was just creating. See `v1_config.py`.
+_HALF_CREATED = (ServerText.NO_META_INF, ServerText.NO_META_SUM, ServerText.PARTIAL_JSON)
 
 
 class Retries:
@@ -188,6 +190,11 @@ class Retries:
             execution.was_dropped = True
             await asyncio.sleep(seconds_until_dropped(js))
             return True
+        if any(text in exc.description for text in _HALF_CREATED):
+            if self._sends == _SENDS - 1:
+                raise _contended(execution.plan.name, exc) from exc
+            execution.is_contended = True
+            return True
         if ServerText.OTHER_STORE in exc.description and self._sends < _SENDS - 1:
             # The server answers before it has deleted the files of the old stream.
             await asyncio.sleep(_PAUSE * (self._sends + 1))
@@ -220,6 +227,15 @@ def _server_down(stream: str) -> RestoreError:
         f"Cannot restore stream {stream}: the cluster keeps assigning it to a server that is down. Start that server, "
         "or remove it with the node_loss runbook.",
         error="timeout",
+    )
+
+
+def _contended(stream: str, exc: ApiError) -> RestoreError:
+    return RestoreError(
+        f"Cannot restore stream {stream}: clients keep creating consumers while the server loads it "
+        f"({exc.description}). Stop these clients, then run again.",
+        error=exc.error,
+        err_code=exc.err_code,
     )
 
 

@@ -5,7 +5,10 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 import os
+import threading
 
 import pytest
 
@@ -206,3 +209,47 @@ def test_limits_remove_a_block_during_the_snapshot(make_server, tmp_path, versio
     rounds.delete_all(server)
     rounds.restore_stream(server, tmp_path / "S")
     assert oracle.fetch(server, "S") == saved
+
+
+@contextlib.contextmanager
+def waiting_applications(endpoint):
+    """Three clients that ask for a consumer without a pause, until the stream is back."""
+    stop = threading.Event()
+
+    async def ask(name):
+        client = await oracle.connect(endpoint)
+        reader = oracle.connection_reader(endpoint, client, 1)
+        request = {"stream_name": "S", "config": {"name": name, "ack_policy": "explicit"}}
+        while not stop.is_set():
+            with contextlib.suppress(oracle.OracleError):
+                await reader.ask(f"CONSUMER.CREATE.S.{name}", request)
+                await asyncio.sleep(0.05)
+        await client.close()
+
+    threads = [threading.Thread(target=asyncio.run, args=(ask(name),)) for name in "abc"]
+    for thread in threads:
+        thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+
+
+@pytest.mark.parametrize("encryption", [None, "aes"])
+@pytest.mark.parametrize("size", [10, 1 << 16])
+def test_applications_create_consumers_while_a_v1_snapshot_is_loaded(make_server, tmp_path, size, encryption):
+    """Synced writes give them time to be in the middle of that when the server reads the consumer directories."""
+    server = make_server(version="2.14.11", encryption=encryption, extra={"jetstream": {"sync_interval": "always"}})
+    fill(server, "S", 50 * size, message=size)
+    rounds.backup_stream(server, tmp_path / "S", "S")
+    saved = oracle.picture(server)
+    for _restore in range(3):
+        rounds.delete_all(server)
+        with waiting_applications(server):
+            rounds.restore_stream(server, tmp_path / "S")
+    server.restart()
+    for name in "abc":
+        oracle.request(server, f"CONSUMER.DELETE.S.{name}")
+    assert rounds.differences(saved, oracle.picture(server)) == []

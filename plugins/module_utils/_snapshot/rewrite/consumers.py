@@ -12,7 +12,7 @@ from typing import Any
 
 from ..codec.s2 import decode_frame
 from ..reader import Consumer, Snapshot
-from ..v1.encode import TAR_BLOCK, consumer_identity, encode_consumer_positions, meta_members, tar_member
+from ..v1.encode import TAR_BLOCK, consumer_identity, encode_consumer_positions, meta_members, tar_files
 from ..v1.reader import TarWalker, decode_json
 from ..v2.reader import MAGIC, STATE_NAME, EntryParser, write_entry
 from ..v2.writer import consumer_entry
@@ -68,7 +68,7 @@ def _v1(blocks: Blocks, snapshot: Snapshot, consumers: Sequence[Consumer], time_
         key = f"{(snapshot.config or {}).get('name')}/{one.name}"
         files = meta_members(f"obs/{one.name}/", key, {**own, **one.config})
         files.append((f"obs/{one.name}/o.dat", encode_consumer_positions(one.state, time_ns)))
-        return b"".join(tar_member(at, len(text), time_ns) + text + bytes(-len(text) % TAR_BLOCK) for at, text in files)
+        return tar_files(files, time_ns)
 
     archived = {one.name for one in snapshot.consumers}
     added = b"".join(

@@ -16,7 +16,7 @@ from ..codec.s2 import S2_IDENTIFIER, FrameParser, decode_frame, stored_frames
 from ..v2.reader import EntryParser
 
 Read = t.Callable[[int], bytes]
-_READ = 1 << 20
+READ = 1 << 20
 
 
 def with_small_blocks(read: Read, block_size: int, *, messages: bool = False) -> Read:
@@ -24,7 +24,12 @@ def with_small_blocks(read: Read, block_size: int, *, messages: bool = False) ->
 
     Without `messages`, only the blocks with consumers are decoded and split.
     """
-    blocks, buffer = _blocks(read, block_size, messages), bytearray()
+    return as_read(_blocks(read, block_size, messages))
+
+
+def as_read(blocks: t.Iterator[bytes]) -> Read:
+    """A `read` function for the concatenation of these blocks."""
+    buffer = bytearray()
 
     def read_blocks(size: int) -> bytes:
         while len(buffer) < size and (block := next(blocks, None)) is not None:
@@ -39,7 +44,7 @@ def with_small_blocks(read: Read, block_size: int, *, messages: bool = False) ->
 def _blocks(read: Read, block_size: int, messages: bool) -> t.Iterator[bytes]:
     frames, entries, in_messages = FrameParser(), EntryParser(headers=False, payloads=False), False
     yield S2_IDENTIFIER
-    while data := read(_READ):
+    while data := read(READ):
         for frame in frames.feed(data):
             if in_messages:
                 yield b"".join(frame.whole)

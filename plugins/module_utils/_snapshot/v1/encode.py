@@ -28,6 +28,11 @@ def tar_member(name: str, size: int, time_ns: int) -> bytes:
     return info.tobuf(tarfile.PAX_FORMAT, "utf-8", "surrogateescape")
 
 
+def tar_files(files: list[tuple[str, bytes]], time_ns: int) -> bytes:
+    """Return whole tar members for these names and contents."""
+    return b"".join(tar_member(name, len(data), time_ns) + data + bytes(-len(data) % TAR_BLOCK) for name, data in files)
+
+
 def meta_members(place: str, key: str, content: dict[str, Any]) -> list[tuple[str, bytes]]:
     """Return meta.inf and meta.sum below place. key: "stream", or "stream/consumer"."""
     data = json.dumps(content, separators=(",", ":")).encode()
