@@ -50,3 +50,14 @@ async def test_waits_until_the_files_of_the_old_stream_are_gone(sending):
     assert sending.slept == [2.0, 4.0, 6.0]
     with pytest.raises(ApiError, match="restore of A"):
         await sending.refuse(mixed)
+
+
+async def test_clients_that_keep_creating_consumers_are_named(sending):
+    """The text of nats-server 2.14.11. For a stream with sources, no attempt is safe from such clients."""
+    text = 'restore failed: error restoring consumer ["c"]: stat streams/A/obs/c/meta.inf: no such file or directory'
+    half_created = ApiError("restore of A", err_code=10062, code=500, description=text)
+    assert [await sending.refuse(half_created) for _time in range(3)] == [Phase.SEND] * 3
+    assert sending.is_contended
+    with pytest.raises(RestoreError, match=r"clients keep creating consumers.*Stop these clients") as caught:
+        await sending.refuse(half_created)
+    assert (caught.value.error, caught.value.err_code) == ("restore_failed", 10062)

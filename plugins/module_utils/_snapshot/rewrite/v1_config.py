@@ -6,7 +6,8 @@
 
 A server makes a restored stream visible, and then loads each consumer directory. It gives up at an incomplete one,
 which is what a client's new consumer looks like. Clients have time to create one only if the server updates the stream
-in between. It does that if the snapshot has another configuration than the request.
+in between. It does that if the snapshot has another configuration than the request, and for every stream with sources:
+their comparison includes a field that JSON does not carry.
 """
 
 from __future__ import annotations
