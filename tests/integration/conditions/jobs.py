@@ -149,6 +149,10 @@ class Jobs:
             # A merge deletes the stream, and cannot bring back a consumer that it could not read.
             self.refusals.append(f"{kind} {operation}")
             return
+        if done["error"] == "no_quorum" and "Nothing was changed" in done["msg"] and not self.scene.elects_leaders():
+            # Two servers are minutes behind the meta leader. The old stream would be gone, and the new one leaderless.
+            self.refusals.append(f"{kind} {operation}")
+            return
         self.scene.delete(names)
         if "max_ha_assets" in done["msg"] and self.scene.refuses_streams():
             # The CLI can slip through while a restarted server has yet to report its Raft groups.

@@ -22,6 +22,8 @@ from servers.server import Endpoint, wait_for
 
 ADVISORIES = "ADVISORIES"
 _SETTLE, _STATS, _CHECKED, _READ_ALL = 90.0, 31.0, 5.5, 1000
+# Seconds for the followers to store 170,000 messages, if they sync each one.
+_REPLICATE = 300.0
 _NO_STREAM, _NO_CONSUMER = 10059, 10014
 
 
@@ -51,7 +53,8 @@ class Scene(Endpoint):
         self._create("S", subjects=["S.>"], **kind)
         worker = {"durable_name": "worker", "ack_policy": "explicit"}
         worker |= {"filter_subject": "S.*"} if case.retention == "workqueue" else {}
-        oracle.ask(self, "CONSUMER.DURABLE.CREATE.S.worker", {"stream_name": "S", "config": worker})
+        request = {"stream_name": "S", "config": worker}
+        self.patiently(lambda: oracle.ask(self, "CONSUMER.DURABLE.CREATE.S.worker", request), "the worker")
         if case.messages == "blobs":
             store(self, "S", 200 * (MESSAGE + 40), "S")
         else:
@@ -65,7 +68,7 @@ class Scene(Endpoint):
         if case.advisories:
             self._create(ADVISORIES, subjects=["$JS.EVENT.ADVISORY.>"])
         if case.clustered:
-            self.endpoint.settle()
+            self.endpoint.settle(timeout=_REPLICATE)
         # Another account takes the rest of `max_ha_assets`, or all but one or two.
         used = (3 + case.sourced + case.advisories) * (case.replicas > 1)
         for number in range(dict(case.settings).get("jetstream.limits.max_ha_assets", 0) - used - case.spare_assets):
@@ -201,6 +204,16 @@ class Scene(Endpoint):
         answer = self.patiently(lambda: oracle.request(self, "STREAM.CREATE.ONE", {"name": "ONE"}), "a stream")
         self.delete(["ONE"])
         return "miscellaneous" in answer.get("error", {}).get("description", "")
+
+    def elects_leaders(self):
+        """Whether a plain client gets a new stream with the replicas of S. That needs its leader's response."""
+        try:
+            oracle.request(self, "STREAM.CREATE.ONE", {"name": "ONE", "num_replicas": self.case.replicas}, timeout=30)
+        except oracle.OracleError:
+            return False
+        finally:
+            self.delete(["ONE"])
+        return True
 
     def purge_half(self):
         def work():
