@@ -25,6 +25,7 @@ from integration import faults
 from integration.cluster import kit
 from servers import Cluster, Options, process, wait_for
 from servers.proxy import Proxy
+from servers.routes import proxied_routes
 
 pytestmark = pytest.mark.timeout(600)
 MOST, FEW = ["n1", "n2", "n3"], ["n4", "n5"]
@@ -169,24 +170,12 @@ def test_one_packet_of_a_hundred_is_lost(network: Network, tmp_path: Path) -> No
 
 
 @contextlib.contextmanager
-def far_apart(version: str, delay: float, patch: pytest.MonkeyPatch) -> Iterator[Cluster]:
+def far_apart(version: str, delay: float) -> Iterator[Cluster]:
     """Three servers with a stream, and a one-way delay on each route. Not every kernel has netem, so proxies delay."""
-    cluster = Cluster(Options(version=version))
-    with contextlib.ExitStack() as stack:
-        proxies = {node.name: stack.enter_context(Proxy(0)) for node in cluster.nodes}
-        addresses = {name: f"127.0.0.1:{proxy.port}" for name, proxy in proxies.items()}
-        plain = cluster.setup.server_config
-
-        def config(name: str, *more: Any) -> dict[str, Any]:
-            proxies[name].target_port = cluster.node(name).cluster_port
-            routes = [f"nats-route://{address}" for other, address in addresses.items() if other != name]
-            return {**plain(name, *more), "cluster": {"advertise": addresses[name], "routes": routes}}
-
-        patch.setattr(cluster.setup, "server_config", config)
-        stack.enter_context(cluster)
+    with proxied_routes(Options(version=version)) as (cluster, proxies):
         faults.fill(cluster, "A", 1000, message=100, num_replicas=3)
         kit.until_placed(cluster, "A", 3)
-        for proxy in proxies.values():
+        for proxy in proxies:
             proxy.set_delay(delay)
         began = time.monotonic()
         faults.publish(cluster, "A", 1, 100, "late")
@@ -195,11 +184,9 @@ def far_apart(version: str, delay: float, patch: pytest.MonkeyPatch) -> Iterator
 
 
 @pytest.mark.parametrize(("routes", "link"), [(0.15, 0.15), (0, 0.75), (0.75, 0)])
-def test_a_slow_server_is_not_dead(
-    server_version: str, monkeypatch: pytest.MonkeyPatch, routes: float, link: float
-) -> None:
+def test_a_slow_server_is_not_dead(server_version: str, routes: float, link: float) -> None:
     """One-way delays in seconds: between the servers, and between the operator and the only server that it knows."""
-    with far_apart(server_version, routes, monkeypatch) as cluster, Proxy(cluster.node("n1").port, delay=link) as proxy:
+    with far_apart(server_version, routes) as cluster, Proxy(cluster.node("n1").port, delay=link) as proxy:
         seen = kit.run("cluster_info", cluster, servers=[proxy.url])
         assert not seen.get("failed"), seen["msg"]
         assert [one["name"] for one in seen["servers"] if one["alive"]] == MOST, seen["msg"]

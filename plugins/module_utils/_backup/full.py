@@ -44,7 +44,7 @@ from .._snapshot.states import time_ns
 from .options import BackupOptions, Transfer
 from .positions import early_edits, hold_positions
 from .preflight import Source, present_consumers, read_sources, server_of, stored_config
-from .receive import Received, Receiver, fitted
+from .receive import LateAckError, Received, Receiver, fitted, with_smaller_chunks
 
 # The data has this name until its format is known.
 _DATA = "data"
@@ -69,10 +69,15 @@ _MOST_IN_STORE, _LEAST_IN_SNAPSHOT = 34, 13
 async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:
     """Take a snapshot into the empty directory `stage` and check it. Raises BackupError, NatsError, OSError."""
     # The window stays taken until its chunks have left the memory.
-    async with fitted(js, source.info, options.transfer) as sizes:
-        for _attempt in range(_SNAPSHOTS):
+    async with fitted(js, source.info, options.transfer) as first:
+        sizes = first
+        for attempt in range(1, _SNAPSHOTS + 1):
             try:
                 return await _transfer(js, source, options, sizes, stage, worker)
+            except LateAckError:
+                if attempt == _SNAPSHOTS:
+                    raise
+                sizes = with_smaller_chunks(js, sizes)
             except (SnapshotError, VerificationError) as exc:
                 # A server gives up a V1 snapshot if the stream's limits remove a block before it has read that block.
                 if ServerText.BLOCK_GONE not in exc.message:

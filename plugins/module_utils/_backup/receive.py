@@ -45,7 +45,7 @@ from .options import LARGEST_CHUNK, Transfer
 # Bytes that may be acknowledged and not yet written. Beyond it, acknowledgements wait for the disk.
 HIGH_WATER = 1 << 20
 _PROGRESS = 1024
-_CHUNK = 256 * 1024
+_CHUNK, _LEAST_CHUNK, _SMALLER = 256 * 1024, 4096, 8
 # From this version on, a server takes the size of the window. Older ones do not know the field, and 2.12 refuses it.
 _TAKES_WINDOW = (2, 12, 5)
 # A server gives up after 5 s without an acknowledgement, and an older one after 2 s. So one is sent this often, even if
@@ -90,6 +90,16 @@ async def fitted(js: JetStream, info: StreamInfo, transfer: Transfer) -> t.Async
         largest = _CHUNK if fixed or info.bytes < USUAL else LARGEST_CHUNK
         size = chunk_size(js, transfer.chunk_size, window.chunk(_CHUNK, largest))
         yield dataclasses.replace(transfer, chunk_size=size, window_size=window.size)
+
+
+class LateAckError(SnapshotError):
+    """The server has waited too long for an acknowledgement, although we sent each one at once."""
+
+
+def with_smaller_chunks(js: JetStream, sizes: Transfer) -> Transfer:
+    """Sizes for another attempt after a LateAckError. A slow route delivers a small chunk in time."""
+    size = chunk_size(js, sizes.chunk_size, _CHUNK)
+    return dataclasses.replace(sizes, chunk_size=max(size // _SMALLER, min(size, _LEAST_CHUNK)))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -291,12 +301,14 @@ class Receiver:
             if not self._done.done():
                 self._done.set_result(None)
             return
-        hint = "The server could not read the stream. Check the server log." if status == "500" else "Run again."
+        aborted = f"The server aborted the snapshot of stream {self._stream}: {text}."
         if status == "408" and self._held:
-            hint = "The backup disk is too slow. Use a path on a faster disk."
+            self._fail(SnapshotError(f"{aborted} The backup disk is too slow. Use a path on a faster disk."))
         elif status == "408":
-            hint += suspicion(self._js, self._size)
-        self._fail(SnapshotError(f"The server aborted the snapshot of stream {self._stream}: {text}. {hint}"))
+            self._fail(LateAckError(f"{aborted} Run again.{suspicion(self._js, self._size)}"))
+        else:
+            hint = "The server could not read the stream. Check the server log." if status == "500" else "Run again."
+            self._fail(SnapshotError(f"{aborted} {hint}"))
 
     def _acknowledge(self, reply: str) -> None:
         self._acked = time.monotonic()

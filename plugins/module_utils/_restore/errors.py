@@ -11,7 +11,7 @@ import typing as t
 from .._base.lookup import entries
 from .._base.text import and_more, count, listing
 from .._nats.model import Json
-from .._repository.errors import PathError, RestoreError
+from .._repository.errors import PathError, RestoreError, StalledError
 from .._repository.local.directory import looks_like_backup
 from .._repository.local.set_file import SetFile
 from .._repository.local.wrong_path import no_account
@@ -33,6 +33,16 @@ class ChunksLostError(RestoreError):
             f"Cannot restore stream {stream}: data was lost on its way to the server that stores it. Servers drop data "
             "that approaches max_pending if they have no_fast_producer_stall. Check their logs, and run again with "
             "in_flight set to 1."
+        )
+
+
+class StarvedError(StalledError):
+    """The server has silently ended a restore for lack of data. A smaller window, with its smaller chunks, can help."""
+
+    def __init__(self, stream: str, hint: str) -> None:
+        super().__init__(
+            f"Restore of stream {stream} stalled: the server that stores it got no chunk for 5 s, or has restarted. "
+            f"Check the routes to that server, or connect to it directly, then run again.{hint}"
         )
 
 

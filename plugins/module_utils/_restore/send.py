@@ -17,13 +17,13 @@ from .._base.progress import meter
 from .._base.text import count
 from .._base.waiting import Deadline
 from .._nats.api import JetStream
-from .._nats.errors import ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
+from .._nats.errors import ConnectionLostError, NatsError, NoRespondersError, PermissionDeniedError, ProtocolError
 from .._nats.flow import USUAL
 from .._nats.hops import chunk_size, suspicion, unheard
 from .._nats.shapes import read_answer
 from .._nats.window import open_window
 from .._repository.errors import RestoreError, StalledError
-from .errors import ChunksLostError
+from .errors import ChunksLostError, StarvedError
 
 # Seconds to send the first chunk again. The server can answer before it is ready to receive data.
 _FIRST_CHUNK_PATIENCE, _FIRST_CHUNK_STEP = 4.0, 0.02
@@ -118,16 +118,25 @@ class Sender:
             await self._send_chunks(read, small)
             if self._sent > 1:
                 await self._wait(self._drained(), self._upload.stall_timeout)
+        except StalledError as exc:
+            # Chunks that were in a slow route when the server gave up get no response of any kind.
+            if time.monotonic() < self._end and await self._is_receiving() is False:
+                raise StarvedError(self._stream, self._suspicion) from exc
+            raise
         except RestoreError as exc:
             # A server that drops a chunk reports no responders, as if the restore had ended. After the last chunks,
             # only another one shows that it has not.
-            if exc.error == "restore_dropped" and self._answered:
-                try:
-                    await self._connection.request(self._subject, b"-", timeout=_GRACE)
-                except NatsError:
-                    raise exc from None
+            if exc.error == "restore_dropped" and self._answered and await self._is_receiving():
                 raise ChunksLostError(self._stream) from exc
             raise
+
+    async def _is_receiving(self) -> bool | None:
+        """Whether a server still takes chunks of this restore; `None` without a response. This spoils the transfer."""
+        try:
+            await self._connection.request(self._subject, b"-", timeout=_GRACE)
+        except NatsError as exc:
+            return False if isinstance(exc, NoRespondersError) else None
+        return True
 
     async def _wait_for_the_end(self) -> bytes:
         """Wait for the last answer. That can take long, so ask now and then whether the server is still alive."""
