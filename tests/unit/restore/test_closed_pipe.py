@@ -60,4 +60,4 @@ async def test_clients_that_keep_creating_consumers_are_named(sending):
     assert sending.is_contended
     with pytest.raises(RestoreError, match=r"clients keep creating consumers.*Stop these clients") as caught:
         await sending.refuse(half_created)
-    assert (caught.value.error, caught.value.err_code) == ("restore_failed", 10062)
+    assert (caught.value.error, caught.value.err_code) == ("api_error", 10062)
