@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import codecs
 import contextlib
+import ctypes
 import dataclasses
 import errno
 import fcntl
@@ -27,6 +28,7 @@ _KIB, _MIB = 1024, 1024 * 1024
 # A block of packed data has 4 MiB at most, so that zeros of this length are none.
 _LARGEST_HOLE = 16 * _MIB
 _HOLES = 64
+_MFD_CLOEXEC = 1
 _SHORT = 64 * _KIB
 _FLAGS = os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC | os.O_NOCTTY
 # What this process, or the one that started it, holds open: such a name is a link by its nature.
@@ -331,15 +333,17 @@ def plain_path(path: str, kind: Kind, tidy: t.Callable[[str], str] = str) -> str
     """
     content = read_bytes(path, kind)
     plain = tidy(decoded(content, path, strict=False)).encode()
-    if plain == content or not (hasattr(os, "memfd_create") and os.path.isdir("/proc/self/fd")):
-        return path
-    return _in_memory(plain)
+    return (plain != content and os.path.isdir("/proc/self/fd") and _in_memory(plain)) or path
 
 
 @functools.cache
-def _in_memory(content: bytes) -> str:
+def _in_memory(content: bytes) -> str | None:
     """The descriptor stays open, because some libraries read the file again for each connection."""
-    descriptor = os.memfd_create("natsops")
+    # Portable builds of Python, such as those of uv, lack os.memfd_create.
+    create = getattr(ctypes.CDLL(None), "memfd_create", None)
+    descriptor = create(b"natsops", _MFD_CLOEXEC) if create else -1
+    if descriptor < 0:
+        return None
     write_all(descriptor, content)
     return f"/proc/self/fd/{descriptor}"
 
