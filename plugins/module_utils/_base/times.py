@@ -38,8 +38,11 @@ def _parse(text: str, *, strict: bool) -> tuple[datetime.datetime, str]:
     whole, fraction, zone = match.groups("") if match else ("", "", "")
     if not whole or (strict and (len(whole) < 19 or whole[10] != "T" or len(fraction) > 9)):
         raise ValueError(f"invalid timestamp: {text!r}")
-    # Before Python 3.11, fromisoformat reads neither Z nor most fractions.
-    return datetime.datetime.fromisoformat(whole + ("+00:00" if zone == "Z" else zone)), fraction
+    try:
+        # Before Python 3.11, fromisoformat reads neither Z nor most fractions.
+        return datetime.datetime.fromisoformat(whole + ("+00:00" if zone == "Z" else zone)), fraction
+    except ValueError as exc:
+        raise ValueError(f"invalid timestamp: {text!r}: {exc}") from None
 
 
 @functools.lru_cache(maxsize=64)  # the checks of one stream read the same few times again and again

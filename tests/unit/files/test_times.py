@@ -31,7 +31,7 @@ def test_people_may_write_what_servers_never_do(text: str, meant: str) -> None:
 )
 def test_nothing_reads_an_impossible_time(text):
     for parse in (times.parse_ns, times.parse_datetime):
-        with pytest.raises(ValueError, match=r"invalid timestamp|out of range"):
+        with pytest.raises(ValueError, match="invalid timestamp"):
             parse(text)
     with pytest.raises(shapes.ShapeError):
         shapes.moment(text, "created")
