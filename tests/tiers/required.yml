@@ -94,7 +94,7 @@ quick:
   - integration/cluster/test_jetstream_account_recover.py
   - integration/backup/test_jetstream_account_backup.py::test_prune_never_removes_the_backups_of_a_lost_account
   - integration/restore/test_faults_keys.py::test_no_update_of_a_running_application_is_lost
-  - integration/chaos/test_sample.py::test_a_restore_that_fails_deletes_no_acknowledged_message
+  - integration/chaos/test_sample.py::test_a_restore_that_fails_deletes_no_acknowledged_message[1]
   - integration/backup/test_other_users.py::test_an_unreadable_newest_backup_is_refused[restore-set]
   - integration/backup/test_other_users.py::test_an_unreadable_newest_backup_is_refused[prune-set]
   - integration/backup/test_other_users.py::test_an_unreadable_newest_backup_is_refused[recover-repository]

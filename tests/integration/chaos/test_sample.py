@@ -105,28 +105,43 @@ def test_every_replica_has_the_messages_when_a_restore_ends(make_cluster: MakeCl
 
 
 @pytest.mark.min_server("2.15")
-def test_a_restore_that_fails_deletes_no_acknowledged_message(make_server: MakeServer, tmp_path: Path) -> None:
-    """The server gives the restore up, and keeps a part of the stream. The run then deletes that part."""
+@pytest.mark.parametrize("stalls", [1, pytest.param(4, marks=pytest.mark.slow)])
+def test_a_restore_that_fails_deletes_no_acknowledged_message(
+    make_server: MakeServer, tmp_path: Path, stalls: int
+) -> None:
+    """The server aborts a transfer, and keeps a part of the stream. The run deletes it, in each of four attempts."""
     server = make_server()
     faults.fill(server, "A", 4 * faults.MIB)
     options = {**server.connection(), "path": str(tmp_path / "A")}
     scenes.run("stream_backup", **options, stream="A")
+    messages = oracle.fetch(server, "A")
     oracle.ask(server, "STREAM.DELETE.A")
     faults.wait_deleted(server)
     seen: list[object] = []
 
+    def aborted() -> int:
+        return server.log().count("Restore failed")
+
+    def stored() -> int:
+        return server.streams().get("A", {}).get("state", {}).get("messages", 0)
+
     def at(point: Point, _running: object) -> str:
-        if point.name.endswith(":chunk#7"):
-            wait_for(lambda: "Restore failed" in server.log(), 60, "the server to give up")
+        attempt = len(seen)
+        if point.place.endswith(":chunk") and attempt == aborted() < stalls and stored():
+            wait_for(lambda: aborted() > attempt, 60, "the server to give up")
             return "timeout"
         if point.place.endswith(":STREAM.DELETE"):
             assert oracle.stream_info(server, "A")["state"]["messages"]
             seen.append(oracle.ask(server, "STREAM.NAMES", {"subject": "A.x"})["streams"])
         return ""
 
-    require_clear(drive("stream_restore", {**options, "stall_timeout": 1}, at))
-    assert seen == [None], "publishers reach the part that the run deletes"
-    assert oracle.stream_names(server) == []
+    result = drive("stream_restore", {**options, "stall_timeout": 1}, at)
+    require_clear(result)
+    assert seen == [None] * stalls, "publishers reach the part that the run deletes"
+    if stalls == 1:
+        assert oracle.fetch(server, "A") == messages
+    else:
+        assert (result["error"], oracle.stream_names(server)) == ("stalled", [])
 
 
 def test_a_restore_fails_if_another_stream_takes_its_subjects_meanwhile(server_version: str) -> None:
