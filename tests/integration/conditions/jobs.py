@@ -26,7 +26,7 @@ from servers.ansible import run_module
 from tools.checkout import CACHE
 
 _LOSS = "its backup is incomplete"
-#: What the CLI prints for a cause, and what our error must have then.
+#: What the CLI prints or a server logs for a cause, and what our error must have then.
 CAUSES = {
     r"no suitable peers for placement, peer offline": r"only 2 responding servers|Start the offline servers",
     # The server cuts a client for which too much data waits.
@@ -34,6 +34,7 @@ CAUSES = {
     # The cluster has assigned the stream to the crashed server.
     r"restore failed: context deadline exceeded": r"a server that is down|Check that the servers are online",
     r"no suitable peers for placement, miscellaneous|system limit reached": r"max_ha_assets",
+    r"exceeds max ha asset limit of \d+ for stream placement": r"max_ha_assets",
 }
 #: Backups of each tool while consumers come and go, because only some of them meet one that is closing.
 _REPEATS = 8
@@ -57,9 +58,9 @@ class Jobs:
         done = self.cli.run(self.scene, *arguments, user=user, check=False, timeout=_TIMEOUT)
         return f"exit {done.returncode}: {done.stderr[-300:]}" if done.returncode else ""
 
-    def _judge(self, job, ours, theirs):
-        """`ours`: our error. `theirs`: that of the CLI, or the loss that it has caused."""
-        named = any(re.search(cause, theirs) and re.search(words, ours) for cause, words in CAUSES.items())
+    def _judge(self, job, ours, theirs, logged=""):
+        """`ours`: our error. `theirs`: that of the CLI, or its loss. `logged`: the server logs during our job."""
+        named = any(re.search(cause, theirs + logged) and re.search(words, ours) for cause, words in CAUSES.items())
         if not theirs:
             self.findings.append(f"{job}: only the CLI succeeds. {ours}")
         elif not (named or self._are_unresponsive(ours)):
@@ -126,6 +127,7 @@ class Jobs:
         if operation == "merge" and self.case.retention == "limits":
             # The worker has passed the purged messages, and a merge leaves it there.
             wanted = {"S": {**wanted["S"], "worker": self.scene.picture(names)["S"]["worker"]}}
+        logs = [node.log() for node in self.scene.nodes]
         if operation == "rollback":
             before = self.scene.picture(names)
             self.scene.disturb()
@@ -137,6 +139,7 @@ class Jobs:
             done = self._module(f"{kind}_restore", **options)
             failed = done.get("failed")
         self.scene.restored_at = time.monotonic()
+        logged = "".join(node.log().removeprefix(old) for node, old in zip(self.scene.nodes, logs))
         if not failed and self._names_broken_worker(done):
             self.refusals.append(f"{kind} {operation}")
             self.scene.delete(["S"])
@@ -161,7 +164,7 @@ class Jobs:
         failure = self._cli("backup", "restore", kind, self.folder / kind)
         self.scene.restored_at = time.monotonic()
         saved = {name: self.saved[name] for name in names}
-        self._judge(f"{kind} {operation}", done["msg"], failure or self._differences(saved, names))
+        self._judge(f"{kind} {operation}", done["msg"], failure or self._differences(saved, names), logged)
         if failure:
             self.scene.delete(names)
 
