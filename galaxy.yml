@@ -29,6 +29,7 @@ build_ignore:
   - .mypy_cache
   - .nox
   - .pytest_cache
+  - .python-version
   - .ruff_cache
   - .yamllint
   - CODE_OF_CONDUCT.md

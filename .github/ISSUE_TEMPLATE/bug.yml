@@ -27,7 +27,7 @@ body:
     attributes:
       label: Versions
       description: Of the collection, ansible-core, Python, nats-py and nats-server.
-      placeholder: collection 1.0.0, ansible-core 2.22.0, Python 3.13, nats-py 2.17.0, nats-server 2.15.4
+      placeholder: collection 1.0.0, ansible-core 2.22.1, Python 3.15, nats-py 2.17.0, nats-server 2.15.4
     validations:
       required: true
   - type: dropdown

@@ -23,6 +23,7 @@ jobs:
           python-version: |
             3.11
             3.13
+            3.15
       # Tests of full disks mount a file system, and Ubuntu lets no ordinary user have the namespace for that.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
@@ -42,7 +43,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - name: Build the collection
         run: |
           make build

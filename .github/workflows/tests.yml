@@ -25,6 +25,7 @@ jobs:
           python-version: |
             3.11
             3.13
+            3.15
       # Tests of full disks mount a file system, and Ubuntu lets no ordinary user have the namespace for that.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
@@ -68,6 +69,7 @@ jobs:
           python-version: |
             3.11
             3.13
+            3.15
       # Ubuntu lets no ordinary user set up a namespace.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - if: matrix.part == 'network'

@@ -134,7 +134,7 @@ def run_here(
     ):
         code.main()
     result: dict[str, Any] = json.loads(out.getvalue())
-    result.pop("invocation", None)
+    result.pop("_ansible_new_secrets", None)
     return result
 
 

@@ -16,7 +16,7 @@ from typing import Any
 
 from integration.cluster import kit
 from servers import PASSWORD, Cluster, Server
-from servers.ansible import playbook_environment
+from servers.ansible import playbook_environment, verbosity_settings
 from servers.hosted import HostedCluster
 
 #: The most tasks that a green run may show, the skipped ones included.
@@ -101,7 +101,7 @@ class Runbooks:
         return subprocess.Popen(
             command,
             cwd=self.home,
-            env=playbook_environment(self.home, **self.environment),
+            env=playbook_environment(self.home, **verbosity_settings(command) | self.environment),
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,

@@ -11,6 +11,7 @@ import re
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -41,6 +42,11 @@ for path in files:
 def _environment(extra: dict[str, str] | None = None) -> dict[str, str]:
     kept = {key: value for key, value in os.environ.items() if not key.startswith(("NATS_", "ANSIBLE_"))}
     return {**kept, "PYTHONPATH": f"{KEPT}{os.pathsep}{collections_path()}", **(extra or {})}
+
+
+def verbosity_settings(arguments: Iterable[str]) -> dict[str, str]:
+    """Make -vvv show the options of each task, as older versions of ansible-core do by default."""
+    return {"ANSIBLE_INJECT_INVOCATION": "true"} if {"-vvv", "-vvvv"} & set(arguments) else {}
 
 
 def playbook_environment(home: Path, **more: str) -> dict[str, str]:
@@ -101,6 +107,8 @@ class ModuleProcess:
             raise AssertionError(f"exit {self.process.returncode}, no JSON: {out}\n{err}") from None
         # The staging directory of an object store is gone after the run, so only its own failures may name it.
         assert not re.search("natsops-place-[0-9a-f]{12}", out) or re.search("free space|Cannot (read|write)", out), out
+        # Ansible's controller removes this list, and masks its values in what it displays.
+        result.pop("_ansible_new_secrets", None)
         return result
 
     def kill(self) -> None:
@@ -173,6 +181,7 @@ def play(
             "ANSIBLE_REMOTE_TMP": f"{directory}/tmp",
             # By default, a job writes below HOME, and Ansible looks for it in the home of the user's account.
             "ANSIBLE_ASYNC_DIR": f"{directory}/async",
+            **verbosity_settings(words),
             **(env or {}),
         }
         command = [str(Path(sys.executable).parent / "ansible-playbook"), "-i", "localhost,", str(path), *words]

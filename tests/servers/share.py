@@ -29,8 +29,10 @@ def refuse(patch: pytest.MonkeyPatch, module: Any, name: str, number: int, kind:
 
 def without_links(patch: pytest.MonkeyPatch, number: int = errno.EOPNOTSUPP) -> None:
     """No links, modes, owners, exchange of names, copies by the server, or sync of directories."""
-    for name in ("link", "symlink", "fchmod", "fchown", "copy_file_range"):
+    for name in ("link", "symlink", "fchmod", "fchown"):
         refuse(patch, os, name, number)
+    if hasattr(os, "copy_file_range"):  # portable builds of Python lack it
+        refuse(patch, os, "copy_file_range", number)
     refuse(patch, os, "fsync", errno.EINVAL, stat.S_ISDIR)
     patch.setattr(directories._libc, "renameat2", lambda *_args: -1)
 

@@ -17,29 +17,24 @@ from tools import checkout, cores
 LOCKS = checkout.ROOT / "tests" / "requirements"
 RUNTIME = checkout.ROOT / "meta" / "requirements.txt"
 TOOLS = LOCKS / "tools.in"
-# The ansible-core of `make demo` and `make test`.
-DEMO = "2.19"
-ANSIBLE = "12.3.0"
+PYTHON = (checkout.ROOT / ".python-version").read_text(encoding="utf-8").strip()
 # The oldest ansible-core gets it: the collection overrides private methods of this library, and they change.
 OLDEST_NATS = "nats-py==2.8.0"
-UV = "uv==0.13.15"
+UV = "uv==0.14.1"
 
 
 def sources() -> dict[Path, tuple[str, str]]:
     """Return, for each lock, what it is made from and the oldest Python that it is for."""
-    locks = {TOOLS.with_suffix(".txt"): (f"-r {TOOLS}\n", "3.11")}
-    locks[LOCKS / "test.txt"] = (f"ansible-core=={cores.CORES[DEMO].version}\n-r {LOCKS / 'test.in'}\n", "3.11")
-    demo = f"ansible-core=={cores.CORES[DEMO].version}\n-r {RUNTIME}\nobstore\npyrage\n"
-    locks[LOCKS / "demo.txt"] = (demo, "3.11")
-    # The package ansible is here for its collection kubernetes.core.
-    locks[LOCKS / "kubernetes.txt"] = (f"ansible=={ANSIBLE}\nkubernetes\nobstore\n-r {RUNTIME}\n", "3.11")
     newest = cores.CORES[cores.OLDEST_AND_NEWEST[1]]
-    image = (
-        f"ansible-core=={newest.version}\n-r {RUNTIME.with_name('ee-requirements.txt')}\ncramjam\ngoogle-re2\nnumba\n"
-    )
+    ansible = f"ansible-core=={newest.version}\n"
+    locks = {TOOLS.with_suffix(".txt"): (f"{ansible}-r {TOOLS}\n", PYTHON)}
+    locks[LOCKS / "test.txt"] = (f"{ansible}-r {LOCKS / 'test.in'}\n", PYTHON)
+    locks[LOCKS / "demo.txt"] = (f"{ansible}-r {RUNTIME}\nobstore\npyrage\n", PYTHON)
+    # The package ansible is here for its collection kubernetes.core.
+    locks[LOCKS / "kubernetes.txt"] = (f"{ansible}ansible\nkubernetes\nobstore\n-r {RUNTIME}\n", PYTHON)
+    image = f"{ansible}-r {RUNTIME.with_name('ee-requirements.txt')}\ncramjam\ngoogle-re2\nnumba\n"
     locks[LOCKS / "ee.txt"] = (image, newest.oldest_python)
-    mitogen = f"ansible-core=={newest.version}\n-r {RUNTIME}\nmitogen\n"
-    locks[LOCKS / "mitogen.txt"] = (mitogen, newest.oldest_python)
+    locks[LOCKS / "mitogen.txt"] = (f"{ansible}-r {RUNTIME}\nmitogen\n", newest.oldest_python)
     for line, core in cores.CORES.items():
         library = f"{OLDEST_NATS}\n" if line == cores.OLDEST_AND_NEWEST[0] else ""
         locks[cores.requirements(line)] = (f"ansible-core=={core.version}\n-r {RUNTIME}\n{library}", core.oldest_python)
@@ -68,7 +63,7 @@ def main(words: list[str]) -> int:
     for lock, (wanted, python) in sources().items():
         compiled(program, wanted, python, "--output-file", str(lock), *words)
         print(f"{lock.relative_to(checkout.ROOT)}: {lock.read_text(encoding='utf-8').count('==')} packages")
-    releases = (compiled(program, f"nats-py~={line}.0", "3.11", "--no-deps") for line in cores.NATS_PY)
+    releases = (compiled(program, f"nats-py~={line}.0", PYTHON, "--no-deps") for line in cores.NATS_PY)
     cores.NATS_PY_LOCK.write_text("".join(releases), encoding="utf-8")
     return 0
 

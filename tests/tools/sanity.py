@@ -63,6 +63,17 @@ def bootstrap_pip(versions: tuple[str, ...]) -> None:
         shutil.copyfile(Path(__file__).with_name("get_pip.py"), place / f"get_pip_{pip_version.replace('.', '_')}.py")
 
 
+def use_released_dill() -> None:
+    """Let ansible-test install pylint's dependency dill from the package index, instead of a commit on GitHub.
+
+    On Python 3.15 that release cannot serialize pylint for its worker processes, so `command` gives pylint one core.
+    """
+    from ansible_test._internal.util import ANSIBLE_TEST_DATA_ROOT
+
+    path = Path(ANSIBLE_TEST_DATA_ROOT, "requirements", "sanity.pylint.txt")
+    path.write_text(re.sub(r"(?m)^dill @ .*", "dill==0.4.1", path.read_text(encoding="utf-8")), encoding="utf-8")
+
+
 def configure_pip() -> None:
     """Carry pip's settings (index, certificates) over: ansible-test passes on neither the environment nor the home."""
     listed = subprocess.run(
@@ -109,7 +120,8 @@ def command(found: dict[str, Path], chosen: tuple[str, ...], left_out: tuple[str
         words += ["--test", name]
     for name in left_out:
         words += ["--skip-test", name]
-    return words
+    one_core = ["taskset", "--cpu-list", str(max(os.sched_getaffinity(0)))]
+    return one_core + words if "pylint" in chosen or not chosen else words
 
 
 def commands(found: dict[str, Path], chosen: tuple[str, ...], *, fast: bool) -> list[list[str]]:
@@ -152,6 +164,7 @@ def main() -> int:
     found = interpreters(versions)
     bootstrap_pip(versions)
     configure_pip()
+    use_released_dill()
     absent = [version for version in versions if version not in found]
     where = prepare(checkout.CACHE / "sanity")
     with ThreadPoolExecutor(2) as pool:

@@ -35,6 +35,8 @@ def start(
     # gpg's agent opens the terminal by this name.
     kept = {name: value for name, value in (env or os.environ).items() if name != "GPG_TTY"}
     silent = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
+    # Ansible's run_command waits for the exit and buffers the output. These programs run beside the module.
+    # pylint: disable-next=ansible-bad-function
     return subprocess.Popen(command, env=kept, start_new_session=True, **{**silent, **options})
 
 

@@ -55,8 +55,12 @@ def ways_to(origin: Options | None, here: Options, prefixes: t.Iterable[str]) ->
     """
     ways = []
     if origin is not None:
-        patience = {name: min(getattr(origin, name), _PATIENCE) for name in ("connect_timeout", "request_timeout")}
-        ways = [Way(dataclasses.replace(origin, servers=(one,), **patience)) for one in origin.servers]
+        impatient = dataclasses.replace(
+            origin,
+            connect_timeout=min(origin.connect_timeout, _PATIENCE),
+            request_timeout=min(origin.request_timeout, _PATIENCE),
+        )
+        ways = [Way(dataclasses.replace(impatient, servers=(one,))) for one in origin.servers]
     link = dataclasses.replace(here, domain=None, request_timeout=min(here.request_timeout, _PATIENCE))
     ways += [Way(dataclasses.replace(link, api_prefix=one), True) for one in sorted({*prefixes} - {"", "$JS.API"})]
     if not ways:

@@ -82,7 +82,8 @@ def configured(instance: Instance, contents: t.Mapping[str, str]) -> Instance:
 
     path = variables.get("backup_path")
     repository = variables.get("backup_repository") or path or option("repository") or "/var/backups/nats"
-    stores = {one["dest"].rstrip("/"): one.get("store") for one in ({"dest": repository}, *(option("copies") or ()))}
+    copies: list[Json] = [{"dest": repository}, *(option("copies") or ())]
+    stores = {one["dest"].rstrip("/"): one.get("store") for one in copies}
     logins = [one for one in (option("system"), *(option("accounts") or ())) if one] or [{}]
     files = set(contents.get("files", "").splitlines())
 

@@ -11,11 +11,12 @@ import io
 import json
 import os
 import stat
+import syslog
 from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible.module_utils import basic
+from ansible.module_utils._internal import _logging
 from ansible.module_utils.testing import patch_module_args
 
 from integration.expect import make_stream, run_here, works
@@ -24,6 +25,13 @@ from servers.ansible import play
 from servers.config import TOKEN
 
 NAMES = ("stream_backup", "stream_restore", "account_backup", "account_restore")
+
+
+def capture_syslog(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    logged: list[str] = []
+    monkeypatch.setattr(syslog, "syslog", lambda _priority, text: logged.append(text))
+    monkeypatch.setattr(_logging, "has_journal", False)
+    return logged
 
 
 def tasks(connection: dict[str, Any], root: Path) -> list[dict[str, Any]]:
@@ -119,9 +127,7 @@ def test_secrets_from_the_environment(server_version: str, tmp_path: Path) -> No
 @pytest.mark.parametrize("part", ["app:pw-5f1c0a9e", "pw-5f1c0a9e", "a:x/pw-5f1c0a9e", "app:pw-5f1c0a9e%40x"])
 def test_the_hosts_log_gets_no_secret(part: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """AnsibleModule notes every call in the log of the host."""
-    logged: list[str] = []
-    monkeypatch.setattr(basic.AnsibleModule, "_log_to_syslog", lambda _self, text: logged.append(str(text)))
-    monkeypatch.setattr(basic, "has_journal", False)
+    logged = capture_syslog(monkeypatch)
     (port,) = process.free_ports(1)
     args = {"servers": [f"nats://{part}@127.0.0.1:{port}"], "password": None, "stream": "ONE", "path": str(tmp_path)}
     result = run_here("jetstream_stream_backup", args)
@@ -173,12 +179,10 @@ def test_a_secret_that_was_pasted_where_a_path_belongs(
         module = "jetstream_stream_backup"
         args.update(stream="ONE", path=str(tmp_path / "one"), **{option: secret})
     code = importlib.import_module(f"ansible_collections.natsops.jetstream.plugins.modules.{module}")
-    logged: list[str] = []
-    monkeypatch.setattr(basic.AnsibleModule, "_log_to_syslog", lambda _self, text: logged.append(str(text)))
-    monkeypatch.setattr(basic, "has_journal", False)
+    logged = capture_syslog(monkeypatch)
     out = io.StringIO()
     with (
-        patch_module_args({**args, "_ansible_verbosity": 3}),
+        patch_module_args({**args, "_ansible_verbosity": 3, "_ansible_inject_invocation": True}),
         contextlib.redirect_stdout(out),
         contextlib.suppress(SystemExit),
     ):

@@ -31,7 +31,9 @@ class Controller:
         done = subprocess.run(
             [*command, "--vault-password-file=vault", "--diff", "-vvv", *words],
             cwd=self.home,
-            env=playbook_environment(self.home, ANSIBLE_PIPELINING="true", **self.environment),
+            env=playbook_environment(
+                self.home, ANSIBLE_PIPELINING="true", ANSIBLE_INJECT_INVOCATION="true", **self.environment
+            ),
             input="",
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

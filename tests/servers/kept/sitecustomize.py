@@ -38,15 +38,15 @@ def make_directory(suffix: Any = None, prefix: Any = None, dir: Any = None) -> A
     return made
 
 
-def compile_source(path: str, source: bytes) -> CodeType:
-    """Compile a file of an archive, or take what was compiled from the same text."""
+def compile_source(path: str, source: bytes, *module: str) -> CodeType:
+    """Compile a file of an archive, or take what was compiled from the same text. Python 3.15 also passes `module`."""
     name = f"{sys.implementation.cache_tag}-{_imp.source_hash(len(source), source).hex()}"
     kept = os.path.join(PLACE, "compiled", name)
     with contextlib.suppress(OSError), open(kept, "rb") as file:
         code: CodeType = marshal.loads(file.read())
         _set_file_name(code, path)
         return code
-    code = _compile(path, source)
+    code = _compile(path, source, *module)
     # Another user may not write there.
     with contextlib.suppress(OSError):
         os.makedirs(os.path.dirname(kept), exist_ok=True)

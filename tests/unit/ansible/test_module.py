@@ -141,7 +141,8 @@ def test_context() -> None:
 
 def test_secrets_in_addresses_are_hidden() -> None:
     servers = ["nats://u:s3cret%2Fpass@h:1", "nats://u:s3cret%2Fpass@i:2"]
-    found = ran(returning(Outcome(False, {"echo": "s3cret/pass and s3cret%2Fpass"})), connects=True, servers=servers)
+    echo = returning(Outcome(False, {"echo": "s3cret/pass and s3cret%2Fpass"}))
+    found = ran(echo, connects=True, servers=servers, _ansible_inject_invocation=True)
     assert "s3cret" not in json.dumps(found)
     assert found["invocation"]["module_args"]["servers"] == ["nats://u:********@h:1", "nats://u:********@i:2"]
 

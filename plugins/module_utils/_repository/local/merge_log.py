@@ -241,7 +241,7 @@ def parse(content: bytes, path: str) -> list[MergeRecord]:
     """The records in the content of the log `path`. Raises BackupError."""
     try:
         log = formats.read_note(content, _LOG, path) if content else {"merges": []}
-        streams = itertools.chain(log.get("streams", ()), itertools.repeat({}))
+        streams: t.Iterator[dict[str, t.Any]] = itertools.chain(log.get("streams", ()), itertools.repeat({}))
         return [
             MergeRecord(
                 **{**one, **stream, **{name: Ranges.load(base64.b64decode(one[name])) for name in _RANGES}},
