@@ -69,8 +69,7 @@ _MOST_IN_STORE, _LEAST_IN_SNAPSHOT = 34, 13
 async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:
     """Take a snapshot into the empty directory `stage` and check it. Raises BackupError, NatsError, OSError."""
     # The window stays taken until its chunks have left the memory.
-    async with fitted(js, source.info, options.transfer) as first:
-        sizes = first
+    async with fitted(js, source.info, options.transfer) as sizes:
         for attempt in range(1, _SNAPSHOTS + 1):
             try:
                 return await _transfer(js, source, options, sizes, stage, worker)
