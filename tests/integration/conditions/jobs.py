@@ -195,9 +195,7 @@ class Jobs:
         scene = self.scene
         names = scene.names()
         before = scene.picture(names)
-        # The cluster also lists a consumer that it has assigned to a server which was down at that moment.
-        listed = scene.patiently(lambda: oracle.request(scene, "CONSUMER.NAMES.S"), "the consumers").get("consumers")
-        items = {*_items(scene.nodes), *(f"APP > S > {name}" for name in listed or ())}
+        items = _items(scene.nodes)
         victim = scene.victim = scene.victim or scene.nodes[-1]
         victim.kill()
         accounts = [{"name": name.upper(), **scene.setup.module_options(name)} for name in ("app", "other")]
@@ -208,11 +206,17 @@ class Jobs:
                 self.findings.append(f"peer removal: it succeeds, but {differences}")
             return
         scene.endpoint.wait_meta_leader()
+        if "S" in names:
+            # The cluster also lists consumers that it has assigned to the server, but that never started there.
+            listed = scene.patiently(lambda: oracle.ask(scene, "CONSUMER.NAMES.S"), "the consumers")["consumers"]
+            items.update(f"APP > S > {name}" for name in listed or ())
         lost = items - _items(scene.others)
         if done.get("lost") and {one["name"] for one in done["lost"]} <= lost:
             self.refusals.append("peer removal")
         else:
-            self._judge("peer removal", done["msg"], self._cli_removal(victim.name))
+            self._judge(
+                "peer removal", f"{done['msg']} Observed as lost: {sorted(lost)}", self._cli_removal(victim.name)
+            )
 
     def _cli_removal(self, name):
         # Before 2.15, the system account has no API of a domain.
