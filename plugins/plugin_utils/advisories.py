@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import contextlib
 import dataclasses
 import json
 import logging
@@ -19,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.waiting import within
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect import connect_once
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection, Subscription
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
     NO_CONSUMER,
     ApiError,
@@ -228,20 +229,41 @@ async def _follow_stream(connection: Connection, params: Json, wanted: Wanted, q
     # Not Connection.request: what a stream delivers has the subject of the event, and not that of the inbox.
     arrived: asyncio.Queue[t.Any] = asyncio.Queue()
     inbox = connection.new_inbox()
-    await connection.subscribe(inbox, arrived.put)
+    unacknowledged: set[str] = set()
+
+    async def receive(message: t.Any) -> None:
+        if message.reply:
+            unacknowledged.add(message.reply)
+        arrived.put_nowait(message)
+
+    subscription = await connection.subscribe(inbox, receive)
     pauses.reset()
-    while True:
-        await connection.publish(subject, request, reply=inbox)
-        message = await _next(arrived, connection, _PULL + connection.options.request_timeout)
-        status = str((message.headers or {}).get("Status") or "")
-        if status in ("404", "408"):
-            continue
-        if status:
-            raise NatsError(f"Stream {stream}, consumer {durable}: the server ended the request with status {status}.")
-        event = wanted.take(make_event(message.subject, message.data))
-        if event is not None:
-            await queue.put(event)
-        await connection.publish(message.reply, b"+ACK")
+    try:
+        while True:
+            await connection.publish(subject, request, reply=inbox)
+            message = await _next(arrived, connection, _PULL + connection.options.request_timeout)
+            status = str((message.headers or {}).get("Status") or "")
+            if status in ("404", "408"):
+                continue
+            if status:
+                lead = f"Stream {stream}, consumer {durable}"
+                raise NatsError(f"{lead}: the server ended the request with status {status}.")
+            event = wanted.take(make_event(message.subject, message.data))
+            if event is not None:
+                await queue.put(event)
+            await connection.publish(message.reply, b"+ACK")
+            unacknowledged.discard(message.reply)
+    finally:
+        await _stop_pulling(connection, subscription, unacknowledged)
+
+
+async def _stop_pulling(connection: Connection, subscription: Subscription, unacknowledged: set[str]) -> None:
+    """End the open pull request, and return what it has delivered. Otherwise that waits for the consumer's ack_wait."""
+    with contextlib.suppress(NatsError):
+        await connection.unsubscribe(subscription)
+        for reply in tuple(unacknowledged):
+            await connection.request(reply, b"-NAK", timeout=_LOOK)
+        await connection.flush(_LOOK)
 
 
 async def _next(arrived: asyncio.Queue[t.Any], connection: Connection, timeout: float) -> t.Any:

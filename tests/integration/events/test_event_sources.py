@@ -47,10 +47,11 @@ class Rules:
     """Takes events as the rules do, and keeps them."""
 
     def __init__(self, seconds: float = 0.0) -> None:
-        self.seconds = seconds
+        self.seconds, self.offered = seconds, 0
         self.events: list[dict[str, Any]] = []
 
     async def put(self, event: dict[str, Any]) -> None:
+        self.offered += 1
         await asyncio.sleep(self.seconds)
         self.events.append(event)
 
@@ -106,6 +107,24 @@ async def test_a_stream_keeps_the_place(server: Server, apps: list[kit.App]) -> 
         await rules.until(lambda: "THREE" in rules.streams())
     # A server that starts announces the streams on its disk as created, too.
     assert list(dict.fromkeys(name for name in rules.streams() if name != "EVENTS")) == ["ONE", "TWO", "THREE"]
+
+
+async def test_a_source_that_stops_returns_the_event_that_the_rules_have_not_taken(
+    server: Server, apps: list[kit.App]
+) -> None:
+    """Otherwise the next source gets it after the ack wait of a minute, and after later events."""
+    app, rules = kit.App(server), Rules()
+    apps.append(app)
+    app.stream("EVENTS", 1, subjects=["$JS.EVENT.ADVISORY.STREAM.>"])
+    args = {**server.connection("app"), "stream": "EVENTS", "streams": ["ONE", "TWO"]}
+    async with source("advisories", blocked := Rules(3600), args):
+        await rules.until(lambda: app.api("CONSUMER.NAMES.EVENTS")["consumers"])
+        await asyncio.to_thread(app.stream, "ONE", 1)
+        await rules.until(lambda: blocked.offered)
+    await asyncio.to_thread(app.stream, "TWO", 1)
+    async with source("advisories", rules, args):
+        await rules.until(lambda: "TWO" in rules.streams())
+    assert rules.streams() == ["ONE", "TWO"]
 
 
 async def test_a_storm_and_odd_messages(server: Server, apps: list[kit.App]) -> None:
