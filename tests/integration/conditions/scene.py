@@ -114,7 +114,7 @@ class Scene(Endpoint):
             with contextlib.suppress(oracle.OracleError):
                 oracle.request(self, "$JS.API.META.LEADER.STEPDOWN", preferred, "sys", timeout=2)
 
-    def patiently(self, work, what):
+    def patiently(self, work, what, timeout=_SETTLE):
         """What a plain client gets, once the elections are over."""
         errors = []
 
@@ -126,7 +126,7 @@ class Scene(Endpoint):
                 return None
 
         try:
-            return wait_for(attempt, _SETTLE, what, 0.5)[0]
+            return wait_for(attempt, timeout, what, 0.5)[0]
         except Exception as exc:
             raise AssertionError(f"{exc}: {errors[-1:]}") from exc
 
@@ -196,7 +196,8 @@ class Scene(Endpoint):
             if set(names) & {*oracle.stream_names(self), *replicas}:
                 raise oracle.OracleError("still listed")
 
-        self.patiently(work, f"the deletion of {names}")
+        # An overloaded server first applies all earlier changes of consumers.
+        self.patiently(work, f"the deletion of {names}", _REPLICATE)
 
     def refuses_streams(self):
         """Whether `max_ha_assets` refuses even one replica, once all servers have reported their Raft groups."""
