@@ -15,6 +15,9 @@ bugfixes:
   - A replicated stream can be replaced or merged in a cluster that has reached ``max_ha_assets``. Errors name that limit.
   - A restore deletes the probe streams that an interrupted run has left on a server that is down. They blocked the stream's subjects.
   - The restore of a V1 snapshot no longer fails with ``error restoring consumer`` if a client creates a consumer at that moment.
+  - >-
+    Before nats-server 2.14, a restore no longer fails or leaves a consumer unresponsive if the cluster assigns that consumer's
+    only replica to a crashed server.
   - A merge no longer refuses a stream because a consumer is just being created or deleted.
   - A restore repeats a transfer with a smaller window if servers with ``no_fast_producer_stall`` have dropped a part of it.
   - A backup or restore that a server aborts because of a slow or pausing route is repeated with smaller chunks.

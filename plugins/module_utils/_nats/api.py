@@ -454,13 +454,13 @@ class JetStream:
         request = {"seq": sequence, "no_erase": True}
         await self.call(f"STREAM.MSG.DELETE.{stream}", request, what=f"delete message {sequence} of {stream}")
 
-    async def create_consumer(self, stream: str, config: Json) -> ConsumerInfo:
+    async def create_consumer(self, stream: str, config: Json, *, timeout: float | None = None) -> ConsumerInfo:
         """Create a consumer as `config` says; its name is `durable_name` or `name`."""
         name = config.get("durable_name") or config.get("name")
         request = {"stream_name": stream, "config": config}
         verb = "DURABLE.CREATE" if config.get("durable_name") else "CREATE"
-        answer = await self.call(f"CONSUMER.{verb}.{stream}.{name}", request, what=f"create consumer {stream} > {name}")
-        return ConsumerInfo.parse(answer)
+        subject, what = f"CONSUMER.{verb}.{stream}.{name}", f"create consumer {stream} > {name}"
+        return ConsumerInfo.parse(await self.call(subject, request, timeout=timeout, what=what))
 
     async def consumer_info(self, stream: str, name: str) -> ConsumerInfo:
         """Return one consumer."""
@@ -477,13 +477,13 @@ class JetStream:
                 return ConsumerInfo.parse(await self.call(subject, {"seq": sequence}, timeout=timeout, what=what))
         return ConsumerInfo.parse(await self.call(subject, {"seq": sequence}, what=what))
 
-    async def delete_consumer(self, stream: str, name: str) -> None:
+    async def delete_consumer(self, stream: str, name: str, *, timeout: float | None = None) -> None:
         """Delete a consumer."""
         subject, what = f"CONSUMER.DELETE.{stream}.{name}", f"delete consumer {stream} > {name}"
         try:
-            await self.call(subject, what=what)
+            await self.call(subject, timeout=timeout, what=what)
         except AnswerLostError:
-            await or_none(self.call(subject, what=what), CONSUMER_NOT_FOUND)
+            await or_none(self.call(subject, timeout=timeout, what=what), CONSUMER_NOT_FOUND)
 
     async def message(
         self, stream: str, sequence: int = 0, *, last_of: str = "", next_of: str = "", payload: bool = True

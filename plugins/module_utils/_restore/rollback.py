@@ -28,6 +28,7 @@ from .home import Home, find_home
 from .job import RestoreJob, Slot
 from .live.configuration import before_sealing, without_marker
 from .live.marker import RestoreLock, marker_of
+from .live.single_replica import create_new
 from .model import RestoreOptions
 from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
@@ -92,7 +93,7 @@ async def create_empty(
     replaced.notes += [*home.notes, *home.notes_after(created), *notes_on_overlaps(name, left_out)]
     for consumer, own in clients:
         if consumer not in left_out:
-            await js.create_consumer(name, {**own, "name": consumer})
+            await create_new(js, name, {**own, "name": consumer})
     await replaced.reservation.end(js)
     if first != unsealed or config.get("sealed"):
         await js.update_stream(before_sealing(config))

@@ -62,6 +62,35 @@ def test_the_offline_replica_catches_up(make_cluster, tmp_path, on_conflict, ret
     assert len(rounds.take(cluster, "S", "worker", jobs)) == jobs
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("on_conflict", ["fail", "replace", "merge"])
+def test_consumers_with_one_replica_avoid_a_crashed_server(make_cluster, tmp_path, on_conflict):
+    """Before 2.14, the cluster assigns each to any server of the stream. None of ten goes there in 2 % of the runs."""
+    cluster, names = make_cluster(version="2.12.15"), [f"reader{number}" for number in range(10)]
+    rounds.create_stream(cluster, "S", num_replicas=3)
+    rounds.publish(cluster, "S.a", *JOBS)
+    for number, name in enumerate(names):
+        # A replacement first tries one consumer of each kind.
+        config = {"durable_name": name, "ack_policy": "explicit", "num_replicas": 1, "max_deliver": 10 + number}
+        rounds.ask(cluster, f"CONSUMER.DURABLE.CREATE.S.{name}", {"stream_name": "S", "config": config})
+        rounds.take(cluster, "S", name, number + 1)
+    cluster.settle()
+    rounds.backup_stream(cluster, tmp_path / "S", "S")
+    if on_conflict == "fail":
+        rounds.delete(cluster, ["S"])
+    else:
+        for name in names:
+            rounds.ask(cluster, f"CONSUMER.DELETE.S.{name}")
+    if on_conflict == "replace":
+        rounds.ask(cluster, "STREAM.PURGE.S")
+    follower(cluster).kill()
+    options = {"on_conflict": on_conflict, "safety_path": str(tmp_path / "safety"), "request_timeout": 3}
+    result = rounds.restore_stream(cluster, tmp_path / "S", **options)
+    assert "consumer_missing" not in result["warning_kinds"], result["warnings"]
+    pending = [rounds.ask(cluster, f"CONSUMER.INFO.S.{name}")["num_pending"] for name in names]
+    assert pending == [len(JOBS) - number - 1 for number in range(len(names))]
+
+
 @pytest.mark.lines
 def test_a_crashed_server_that_the_cluster_still_chooses(make_cluster, tmp_path):
     """It is drawn for one restore in three, so for one of these in 96 % of the runs."""

@@ -32,6 +32,7 @@ from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup
 from ..._repository.manifest import ConsumerRecord
 from ..._snapshot.states import time_ns
+from .single_replica import create_new, remove_if_stranded
 
 # A cluster answers a restore before its consumers have been assigned and have elected leaders.
 _PATIENCE_CLUSTERED = 30.0
@@ -133,7 +134,8 @@ async def finish_consumers(
     first_seq = info.state.first_seq
     found = {consumer.name: consumer for consumer in listing.items}
     absent = [record for record in records if record.name not in found]
-    created = []
+    # After the transfer of an earlier run, a silent consumer can have made progress.
+    created, is_new = [], stream in js.restored
     warnings = [
         Note("consumer_changed", f"stream {stream}: {line}.", cause="differs", stream=stream, consumer=record.name)
         for record in records
@@ -141,7 +143,7 @@ async def finish_consumers(
         for line in compare.consumer_differences([record], [found[record.name]], first_seq, retention)[0]
     ]
     for record in absent:
-        if record.name in silent:
+        if record.name in silent and not (is_new and await remove_if_stranded(js, stream, own_config(record))):
             text = "was restored but is not responding yet. Check that it elects a leader."
             warnings.append(_missing(stream, record, text, cause="no_answer"))
             continue
@@ -262,7 +264,7 @@ async def recreate_consumer(
     """
     stream, floor = info.name, int(record.ack_floor["stream_seq"])
     if not (floor or (_forgets_start(record) and info.last_seq)) or retention == "workqueue":
-        await js.create_consumer(stream, own_config(record))
+        await create_new(js, stream, own_config(record))
         return None
     why = _why_not(js, record, info)
     if why and await created_in_place(js, info, own_config(record), floor + 1):
@@ -277,7 +279,7 @@ async def recreate_consumer(
         except (ApiError, PermissionDeniedError) as exc:
             if exc.err_code != CONSUMER_NOT_FOUND:
                 return Difference(Change.OWN_START, f"{why} and the consumer could not be deleted ({exc})")
-    await js.create_consumer(stream, behind_floor(record, retention))
+    await create_new(js, stream, behind_floor(record, retention))
     return Difference(Change.DELIVER_POLICY, why, floor + 1)
 
 
@@ -299,7 +301,7 @@ async def created_in_place(js: JetStream, info: StreamInfo, config: Json, sequen
     """Create a consumer with its own configuration if it then starts at the sequence. Raises NatsError."""
     if not starts_there(info, config, sequence):
         return False
-    await js.create_consumer(info.name, config)
+    await create_new(js, info.name, config)
     if config.get("deliver_policy") != "new" or starts_there(await js.stream_info(info.name), config, sequence):
         return True
     await js.delete_consumer(info.name, config["name"])  # it may have passed a message that has just arrived
@@ -327,7 +329,7 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     """
     name = config["name"]
     until = format_time(time.time_ns() + _PAUSE, 0)
-    await js.create_consumer(stream, {**config, "pause_until": until})
+    await create_new(js, stream, {**config, "pause_until": until})
     try:
         info = await js.reset_consumer(stream, name, sequence, new=True)
     except ApiError as exc:

@@ -29,6 +29,7 @@ from ..._nats.space import FULL, NO_PEERS, NO_RESOURCES, STALE_STATS, is_stale, 
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
 from ..live.delete import discard_probe
+from ..live.single_replica import create_new
 from .checks import check_replicas
 from .consumers import of_clients
 from .permissions import may_restore
@@ -251,7 +252,7 @@ async def _try_consumer(js: JetStream, probe: str, consumer: tuple[str, Json], n
     if whole.get("deliver_subject"):
         config["deliver_subject"] = f"{probe}_to.{number}"
     try:
-        await js.create_consumer(probe, config)
+        await create_new(js, probe, config)
     except PermissionDeniedError:
         return  # the restore of a snapshot does not need this permission
     except ApiError as exc:

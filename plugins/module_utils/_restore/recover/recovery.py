@@ -41,6 +41,7 @@ from ..expiry import with_expired_consumers
 from ..live.consumers import behind_floor, created_in_place, is_movable, note_on_policy, own_config, starts_there
 from ..live.marker import marker_of
 from ..live.position import position
+from ..live.single_replica import create_new
 from ..model import RestoreOptions
 from ..order import Member, restore_order
 from ..preflight.checks import SILENT, Servers
@@ -626,5 +627,5 @@ async def _reset(js: JetStream, info: StreamInfo, record: ConsumerRecord, retent
     tracker.record()
     if await created_in_place(js, info, own_config(record), seq):
         return []
-    await js.create_consumer(stream, behind_floor(record, retention))
+    await create_new(js, stream, behind_floor(record, retention))
     return [note_on_policy(stream, record.name)]
