@@ -22,13 +22,14 @@ from ..._nats.servers import UNTIL_OFFLINE
 
 async def create_new(js: JetStream, stream: str, config: Json) -> None:
     """Create a consumer that does not exist yet. Raises NatsError."""
-    at_risk, deadline = await _may_go_to_crashed(js, stream, config), Deadline(UNTIL_OFFLINE)
+    deadline, suspect = Deadline(UNTIL_OFFLINE), js.servers.degraded and await _is_placed_alone(js, stream, config)
     while True:
         try:
             # One replica needs no election, so a longer wait would not help.
-            await js.create_consumer(stream, config, timeout=js.connection.options.request_timeout if at_risk else None)
+            await js.create_consumer(stream, config, timeout=js.connection.options.request_timeout if suspect else None)
         except RequestTimeoutError:
-            if not (at_risk and await _unassign(js, stream, config) and deadline.left):
+            suspect = await remove_if_stranded(js, stream, config)
+            if not (suspect and deadline.left):
                 raise
         else:
             return
@@ -36,25 +37,24 @@ async def create_new(js: JetStream, stream: str, config: Json) -> None:
 
 async def remove_if_stranded(js: JetStream, stream: str, config: Json) -> bool:
     """Delete a new, unresponsive consumer if a crashed server can be the reason. Returns whether it was deleted."""
-    return await _may_go_to_crashed(js, stream, config) and await _unassign(js, stream, config)
-
-
-async def _may_go_to_crashed(js: JetStream, stream: str, config: Json) -> bool:
-    # Without a replica count, a durable consumer has that of its stream, and an ephemeral one has one replica.
-    replicas = config.get("num_replicas") or (None if config.get("durable_name") else 1)
-    if not js.servers.degraded or replicas != 1:
+    if not await _is_placed_alone(js, stream, config):
         return False
-    # A queue replicates all its consumers, and the deletion of one can drop messages.
-    live = (await js.stream_info(stream)).config
-    return replicas_of(live) > 1 and not is_queue(live)
-
-
-async def _unassign(js: JetStream, stream: str, config: Json) -> bool:
-    """The meta leader removes the assignment. The response would come from the crashed server."""
     name, timeout = config.get("durable_name") or config["name"], js.connection.options.request_timeout
     try:
+        # The meta leader removes the assignment. The response would come from the crashed server.
         with contextlib.suppress(RequestTimeoutError):
             await or_none(js.delete_consumer(stream, name, timeout=timeout), CONSUMER_NOT_FOUND)
     except PermissionDeniedError:
         return False
     return True
+
+
+async def _is_placed_alone(js: JetStream, stream: str, config: Json) -> bool:
+    """Whether the cluster chooses one of several servers for this consumer."""
+    # Without a replica count, a durable consumer has that of its stream, and an ephemeral one has one replica.
+    replicas = config.get("num_replicas") or (None if config.get("durable_name") else 1)
+    if not js.clustered or replicas != 1:
+        return False
+    # A queue replicates all its consumers, and the deletion of one can drop messages.
+    live = (await js.stream_info(stream)).config
+    return replicas_of(live) > 1 and not is_queue(live)

@@ -24,6 +24,7 @@ from ..._nats.normal import consumer_changes
 from ..._nats.release_lines import Line
 from ..._repository.manifest import ConsumerRecord
 from ..._restore.live.consumers import own_config, recreate_consumer
+from ..._restore.live.single_replica import create_new
 from ..._snapshot.reader import Consumer, Snapshot
 from ..content import has_message
 from ..notes import about
@@ -121,7 +122,7 @@ async def _create(js: JetStream, info: StreamInfo, record: ConsumerRecord, start
     """Create a consumer that delivers from `start` on. Returns how it differs from its record."""
     config, policy = own_config(record), record.config.get("deliver_policy", "all")
     if await _starts_there(js, info.name, config, start):
-        await js.create_consumer(info.name, config)
+        await create_new(js, info.name, config)
         return ""
     if start > 1 or policy not in _OF_ITS_MOMENT:
         return str(await recreate_consumer(js, record, info, str(info.config.get("retention", "limits"))) or "")
@@ -130,7 +131,7 @@ async def _create(js: JetStream, info: StreamInfo, record: ConsumerRecord, start
         config = starting(config, deliver_policy="by_start_time", opt_start_time=began)
     else:
         config = starting(config, deliver_policy="all")
-    await js.create_consumer(info.name, config)
+    await create_new(js, info.name, config)
     return f"its position is unknown, so its deliver policy is now {config['deliver_policy']}"
 
 
