@@ -175,7 +175,7 @@ class Jobs:
         )
         streams = (node.streams().get("S", {}) for node in self.scene.others) if warned else ()
         replicas = (one for stream in streams for one in stream.get("consumer_detail") or () if one["name"] == "worker")
-        return self.case.replicas > 1 and any(not one["cluster"].get("raft_group") for one in replicas)
+        return self.case.replicas > 1 and any(not one.get("cluster", {}).get("raft_group") for one in replicas)
 
     def _are_unresponsive(self, message):
         """Whether the error blames consumers, and only such that did not respond to their own clients either."""
