@@ -102,6 +102,11 @@ Work = t.Callable[[Context], t.Awaitable[Outcome]]
 Says = t.Callable[[Outcome, bool], str]
 
 
+def _loggable(value: object) -> str:
+    """Syslog rejects null characters and invalid UTF-8. The module would fail before it could name the option."""
+    return str(value).replace("\0", "\\0").encode(errors="backslashreplace").decode()
+
+
 class _Module(AnsibleModule):  # type: ignore[misc]
     """Reads the options as people type them, and masks secrets in the result and in the log of the host.
 
@@ -130,7 +135,7 @@ class _Module(AnsibleModule):  # type: ignore[misc]
     def log(self, msg: str, log_args: dict[str, t.Any] | None = None) -> None:
         """Ansible logs the options with this. Its text has escapes, in which a secret could not be found."""
         if log_args:
-            log_args = {name: str(value) for name, value in self.secrets.masked_for_storage(self.params).items()}
+            log_args = {name: _loggable(one) for name, one in self.secrets.masked_for_storage(self.params).items()}
             msg = "Invoked with " + " ".join(f"{name}={value}" for name, value in log_args.items())
         super().log(msg if log_args else self.secrets.masked_for_storage(msg), log_args)
 
