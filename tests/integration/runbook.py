@@ -69,7 +69,7 @@ class Runbooks:
     def variables(self) -> dict[str, Any]:
         """What an inventory would hold."""
         return {
-            "ansible_python_interpreter": sys.executable,
+            "ansible_python_interpreter": self.python,
             "jetstream_system": self.cluster.connection("sys"),
             "jetstream_accounts": [
                 {**entry, "servers": self.cluster.urls} for entry in kit.accounts(self.cluster, "APP", "OTHER")

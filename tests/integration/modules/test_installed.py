@@ -53,6 +53,8 @@ def test_both_ways_give_the_same(server, tmp_path):
     ]
     played = play(both, "-vvv", defaults=login)
     results = [{key: one[key] for key in one.keys() - {"duration", "exception"}} for one in played.results]
+    for result in (*results[:2], *results[3:5]):
+        del result["invocation"]["module_args"]["progress_file"]  # a random name
     assert [bool(one["failed"]) for one in results[:3]] == [False, True, False]
     assert results[:2] == results[3:5]
     assert results[2].keys() == results[5].keys()
