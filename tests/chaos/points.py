@@ -26,7 +26,7 @@ from typing import Any
 
 UTILS = "ansible_collections.natsops.jetstream.plugins.module_utils."
 #: These only carry out the steps of others.
-CARRIERS = ("_base.", "_nats.", "_store.")
+CARRIERS = ("_base.", "_nats.", "_store.", "_restore.live.single_replica.")
 CALLS = ("open", "write", "fsync", "ftruncate", "mkdir", "link", "symlink", "rename", "replace", "unlink", "rmdir")
 REQUEST = re.compile(
     r"\.API\.((?:STREAM|CONSUMER|SERVER|META|ACCOUNT)\.(?:(?:DURABLE|MSG|PEER|LEADER|STREAM)\.)?[A-Z_]+|INFO)"
