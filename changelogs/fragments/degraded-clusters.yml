@@ -20,7 +20,8 @@ bugfixes:
     only replica to a crashed server.
   - A merge no longer refuses a stream because a consumer is just being created or deleted.
   - A restore repeats a transfer with a smaller window if servers with ``no_fast_producer_stall`` have dropped a part of it.
-  - A backup or restore that a server aborts because of a slow or pausing route is repeated with smaller chunks.
+  - A backup or restore that a server aborts because of a slow or pausing route is repeated with smaller chunks. So is a restore
+    whose host or backup disk has paused for over 5 seconds.
   - A restore warns with ``consumer_missing`` about a consumer that ``max_ha_assets`` has left without its replicas.
   - Backups succeed on servers with a ``max_pending`` below 8 MiB, from nats-server 2.12.5. Older servers' errors name the limit.
   - Before nats-server 2.15, a backup repeats a snapshot that the server aborts because the stream's limits have removed a message block.

@@ -11,7 +11,7 @@ import typing as t
 from .._base.lookup import entries
 from .._base.text import and_more, count, listing
 from .._nats.model import Json
-from .._repository.errors import PathError, RestoreError, StalledError
+from .._repository.errors import PathError, RestoreError
 from .._repository.local.directory import looks_like_backup
 from .._repository.local.set_file import SetFile
 from .._repository.local.wrong_path import no_account
@@ -36,13 +36,16 @@ class ChunksLostError(RestoreError):
         )
 
 
-class StarvedError(StalledError):
-    """The server has silently ended a restore for lack of data. A smaller window, with its smaller chunks, can help."""
+class AbortedError(RestoreError):
+    """The server has silently ended a restore, usually for lack of data. Smaller chunks can help."""
 
-    def __init__(self, stream: str, hint: str) -> None:
+    error = "restore_dropped"
+
+    def __init__(self, stream: str, hint: str, *, error: str | None = None) -> None:
         super().__init__(
-            f"Restore of stream {stream} stalled: the server that stores it got no chunk for 5 s, or has restarted. "
-            f"Check the routes to that server, or connect to it directly, then run again.{hint}"
+            f"The server aborted the restore of stream {stream}: it got no chunk for 5 s, or has restarted. Check the "
+            f"backup disk and the routes to that server, or connect to it directly, then run again.{hint}",
+            error=error,
         )
 
 

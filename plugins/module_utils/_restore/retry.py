@@ -18,7 +18,7 @@ from .._nats.release_lines import WITHOUT_V2, ServerText
 from .._nats.servers import UNTIL_OFFLINE
 from .._nats.space import NO_PEERS, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
 from .._repository.errors import ConflictError, RestoreError
-from .errors import ChunksLostError, OccupiedError, StarvedError
+from .errors import AbortedError, ChunksLostError, OccupiedError
 from .execute import SMALL, Execution
 from .home import Home
 from .job import RestoreJob
@@ -61,7 +61,7 @@ class Retries:
 
     async def after(self, exc: NatsError, js: JetStream, job: RestoreJob, execution: Execution | None) -> Phase:
         """The phase to go on with, SEND or RECOVER, once the server is ready for it. Otherwise raises."""
-        if isinstance(exc, (ChunksLostError, StarvedError)) and self._sends < _SENDS - 1:
+        if isinstance(exc, (AbortedError, ChunksLostError)) and self._sends < _SENDS - 1:
             self._sends += 1
             js.connection.flow.shrink()
             await asyncio.sleep(seconds_until_dropped(js))

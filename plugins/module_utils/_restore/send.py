@@ -23,7 +23,7 @@ from .._nats.hops import chunk_size, suspicion, unheard
 from .._nats.shapes import read_answer
 from .._nats.window import open_window
 from .._repository.errors import RestoreError, StalledError
-from .errors import ChunksLostError, StarvedError
+from .errors import AbortedError, ChunksLostError
 
 # Seconds to send the first chunk again. The server can answer before it is ready to receive data.
 _FIRST_CHUNK_PATIENCE, _FIRST_CHUNK_STEP = 4.0, 0.02
@@ -121,12 +121,12 @@ class Sender:
         except StalledError as exc:
             # Chunks that were in a slow route when the server gave up get no response of any kind.
             if time.monotonic() < self._end and await self._is_receiving() is False:
-                raise StarvedError(self._stream, self._suspicion) from exc
+                raise AbortedError(self._stream, self._suspicion, error=exc.error) from exc
             raise
-        except RestoreError as exc:
+        except AbortedError as exc:
             # A server that drops a chunk reports no responders, as if the restore had ended. After the last chunks,
             # only another one shows that it has not.
-            if exc.error == "restore_dropped" and self._answered and await self._is_receiving():
+            if await self._is_receiving():
                 raise ChunksLostError(self._stream) from exc
             raise
 
@@ -273,11 +273,7 @@ class Sender:
     def _give_up(self) -> None:
         if self._final.done():
             return
-        text = (
-            f"The server aborted the restore of stream {self._stream} after {count(self._answered, 'chunk')}. "
-            f"Either the server restarted or the stream leader changed. Run again.{self._suspicion}"
-        )
-        self._fail(RestoreError(text, error="restore_dropped"))
+        self._fail(AbortedError(self._stream, self._suspicion))
         self._failed.exception()  # marks it as seen
 
     def _refused(self, data: bytes) -> None:

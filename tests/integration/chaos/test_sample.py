@@ -109,7 +109,7 @@ def test_every_replica_has_the_messages_when_a_restore_ends(make_cluster: MakeCl
 def test_a_restore_that_fails_deletes_no_acknowledged_message(
     make_server: MakeServer, tmp_path: Path, stalls: int
 ) -> None:
-    """The server aborts a transfer, and keeps a part of the stream. The run deletes it, in each of four attempts."""
+    """The sender pauses, so the server aborts and keeps a part of the stream. Each of four attempts deletes it."""
     server = make_server()
     faults.fill(server, "A", 4 * faults.MIB)
     options = {**server.connection(), "path": str(tmp_path / "A")}
@@ -129,19 +129,20 @@ def test_a_restore_that_fails_deletes_no_acknowledged_message(
         attempt = len(seen)
         if point.place.endswith(":chunk") and attempt == aborted() < stalls and stored():
             wait_for(lambda: aborted() > attempt, 60, "the server to give up")
-            return "timeout"
         if point.place.endswith(":STREAM.DELETE"):
             assert oracle.stream_info(server, "A")["state"]["messages"]
             seen.append(oracle.ask(server, "STREAM.NAMES", {"subject": "A.x"})["streams"])
         return ""
 
-    result = drive("stream_restore", {**options, "stall_timeout": 1}, at)
+    # Each chunk waits for the previous one, so the server stores messages before the last is sent.
+    result = drive("stream_restore", {**options, "in_flight": 1}, at)
     require_clear(result)
     assert seen == [None] * stalls, "publishers reach the part that the run deletes"
     if stalls == 1:
+        assert not result.get("failed"), result["msg"]
         assert oracle.fetch(server, "A") == messages
     else:
-        assert (result["error"], oracle.stream_names(server)) == ("stalled", [])
+        assert (result["error"], oracle.stream_names(server)) == ("restore_dropped", [])
 
 
 def test_a_restore_fails_if_another_stream_takes_its_subjects_meanwhile(server_version: str) -> None:
