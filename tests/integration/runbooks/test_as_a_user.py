@@ -13,8 +13,9 @@ from pathlib import Path
 
 import pytest
 
+from integration import rounds
 from integration.users import denied
-from servers import PASSWORD, oracle
+from servers import PASSWORD, bulk, oracle
 from servers.samples import make_streams
 from servers.sshd import Sshd
 from servers.tenants import Deployment
@@ -153,6 +154,22 @@ def test_a_purge_is_reported_and_the_printed_command_undoes_it(user, work, stock
     assert oracle.compare(before, oracle.dump(stocked, "PLAIN")) == []
     assert "no open loss" in play(user, work, "history", **environment)
     assert "Found no problems" in play(user, work, "assess", **environment)
+
+
+@pytest.mark.min_server("2.12")
+def test_a_restore_with_a_server_down_and_synced_writes(user, work, make_cluster):
+    cluster = make_cluster(extra={"jetstream": {"sync_interval": "always"}})
+    for name, replicas, messages in (("ONE", 1, 2000), ("THREE", 3, 20)):
+        rounds.create_stream(cluster, name, num_replicas=replicas)
+        bulk.publish(cluster, [f"{name}.a"] * messages, bulk.event)
+    cluster.settle()
+    before, (first, *_others, down) = oracle.picture(cluster), cluster.nodes
+    play(user, work, "backup", "backup_path=backups", **login(first))
+    rounds.delete_all(cluster)
+    down.stop()
+    output = play(user, work, "restore", "restore_path=backups", **login(first))
+    assert f"{down.name} is offline" in output
+    assert rounds.differences(before, oracle.picture(cluster)) == []
 
 
 def test_tenants_and_their_jwts_are_recovered(user, work, make_server):
