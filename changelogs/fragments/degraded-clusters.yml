@@ -18,6 +18,7 @@ bugfixes:
   - >-
     Before nats-server 2.14, a restore no longer fails or leaves a consumer unresponsive if the cluster assigns that consumer's
     only replica to a crashed server.
+  - A restore continues on the remaining servers if one crashes during the run, unless that one has the only replica.
   - A merge no longer refuses a stream because a consumer is just being created or deleted.
   - A restore repeats a transfer with a smaller window if servers with ``no_fast_producer_stall`` have dropped a part of it.
   - A backup or restore that a server aborts because of a slow or pausing route is repeated with smaller chunks. So is a restore

@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from servers import Endpoint, Server, oracle
+from servers import Cluster, Endpoint, Server, oracle
 from servers.ansible import ModuleProcess, run_module
 from servers.proxy import SNAPSHOT, Proxy
 
@@ -49,6 +49,11 @@ def publish(endpoint: Endpoint, stream: str, count: int, size: int, seed: str = 
             await client.close()
 
     oracle.run(work())
+
+
+def taker(cluster: Cluster) -> Server:
+    """The node that takes in the data of the restore that is under way."""
+    return next(node for node in cluster.nodes if "Starting restore" in node.log())
 
 
 def through(endpoint: Endpoint, proxy: Proxy, **options: Any) -> dict[str, Any]:

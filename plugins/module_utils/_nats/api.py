@@ -61,6 +61,7 @@ _TRANSFERS = ("STREAM.SNAPSHOT.", "STREAM.RESTORE.")
 # Seconds to wait for a new leader after the loss of a server. Without its vote, a round ends in a tie more often.
 _ELECTION = 3 * ELECTION_ROUND + 3
 _CATCH_UP = 180.0
+_SERVER_DOWN = " A server seems to be down. Start it, or remove it with the node_loss runbook."
 # How often the server is asked whose user this is. With busy processors, a leaf node is faster in one of ten times.
 _USER_ASKS = 20
 # Seconds after which an error is believed that a lagging server would also give. See `_may_lag`.
@@ -286,7 +287,8 @@ class JetStream:
                 "server and the account, and that the domain option is correct."
             ) from exc
         except RequestTimeoutError as exc:
-            raise RequestTimeoutError(f"{what or subject}: {exc.message}") from exc
+            cause = _SERVER_DOWN if self.servers.degraded and again else ""
+            raise RequestTimeoutError(f"{what or subject}: {exc.message}{cause}") from exc
         answer = read_answer(message.data, what or subject, f"{self.prefix}.{subject}", shape_of(subject))
         self.own_subjects.normalize(subject, answer)
         return answer

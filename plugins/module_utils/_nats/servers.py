@@ -129,6 +129,8 @@ class Survey:
         self._lines: dict[str, Line] = {}
         self._named: dict[str, Line] = {}
         self.found: dict[str, Server] = {}
+        #: The names in `found`, without those of servers that have stopped responding since.
+        self.live: set[str] = set()
         #: The clusters that have responded. More than one make a super-cluster.
         self.clusters: set[str] = set()
         self._far_until = 0.0
@@ -168,14 +170,22 @@ class Survey:
             await self._ask("")
             self._everywhere = True
 
+    async def find_crashed(self) -> None:
+        """Set `degraded` if a server has stopped responding since the run began. Raises ConnectionLostError."""
+        if self.found and not self.degraded:
+            await self._ask("" if self._everywhere else self._home)
+
     async def _ask(self, near: str) -> None:
-        # A server that is silent now can come back, so it stays.
-        self.found.update(
-            await self._connection.repeated(
-                lambda: ping(self._connection, self._domain, near=near, clusters=self.clusters)
-            )
+        now = await self._connection.repeated(
+            lambda: ping(self._connection, self._domain, near=near, clusters=self.clusters)
         )
+        # A server that is silent now can come back, so its version still counts.
+        self.found.update(now)
         self._lines.clear()
+        if now:
+            silent = {name for name, one in self.found.items() if name not in now and near in ("", one.cluster)}
+            self.live = self.found.keys() - silent
+            self.degraded |= bool(silent)
 
     def note_version(self, version: Version) -> None:
         """A server that did not answer has shown by its behaviour that it is no newer than this."""
@@ -184,7 +194,7 @@ class Survey:
 
     def note_replicas(self, replicas: int, streams: t.Iterable[StreamInfo] = ()) -> None:
         """Set `degraded` if only two servers have responded, or fewer than `replicas`, or these streams miss one."""
-        live = self.found
+        live = self.live
         if live and not self.degraded:
             self.degraded = len(live) == 2 or len(live) < replicas
             self.degraded |= any(group_view(one.cluster).down(live) for one in streams)

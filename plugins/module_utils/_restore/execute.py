@@ -332,8 +332,9 @@ class Execution:
         except MisdirectedError:
             raise
         except RequestTimeoutError as exc:
+            await js.servers.find_crashed()
             # A server with an orphaned replica ignores the meta log. Two servers have no quorum unless both follow it.
-            no_orphan = self.plan.existing is not None or job.options.strays is not None or len(js.servers.found) == 2
+            no_orphan = self.plan.existing is not None or job.options.strays is not None or len(js.servers.live) == 2
             if js.servers.degraded and no_orphan:
                 text = "the cluster assigned the restore to a server that is down"
                 raise MisdirectedError(

@@ -65,6 +65,7 @@ class Retries:
             self._sends += 1
             js.connection.flow.shrink()
             await asyncio.sleep(seconds_until_dropped(js))
+            await js.servers.find_crashed()
             return Phase.SEND
         try:
             if not (isinstance(exc, ApiError) and execution is not None and execution.phase is Phase.SEND):

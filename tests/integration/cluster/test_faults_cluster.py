@@ -11,11 +11,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import ConnectionLostError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore import send
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import RestoreOptions
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
@@ -29,6 +27,7 @@ from integration.faults import (
     hidden,
     publish,
     start_and_stall,
+    taker,
     through,
     tree,
     wait_until,
@@ -60,11 +59,6 @@ def another(cluster: Cluster, *others: Server) -> Server:
 def only(cluster: Cluster, *nodes: Server, **more: Any) -> dict[str, Any]:
     """The connection options with these servers."""
     return {**cluster.connection(), "servers": [node.url for node in nodes], **more}
-
-
-def taker(cluster: Cluster) -> Server:
-    """The node that takes in the data of the restore that is under way."""
-    return next(node for node in cluster.nodes if "Starting restore" in node.log())
 
 
 def lost(cluster: Cluster, path: Path, replicas: int = 3) -> dict[str, Any]:
@@ -231,25 +225,23 @@ def test_account_restore_killed_again_and_again(trio: Cluster, tmp_path: Path, r
 
 @pytest.mark.slow
 async def test_server_dies_with_everything_sent(trio: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The server that has all the data and owes the last answer dies: that is noticed long before the time-out."""
+    """The server that has all the data and owes the last answer dies. The other two get the stream."""
     path, loop = tmp_path / "BIG", asyncio.get_running_loop()
     before = await loop.run_in_executor(None, lost, trio, path)
     drained = send.Sender._drained
 
     async def freeze_then_kill(self: send.Sender) -> None:
+        monkeypatch.undo()
         await drained(self)
         victim = taker(trio)
         victim.freeze()
         loop.call_later(1, victim.kill)
 
-    node = trio.nodes[0]
-    async with Session(make_options(only(trio, node))) as session:
+    async with Session(make_options(trio.connection())) as session:
         backup = inspect(str(path), "quick")
         monkeypatch.setattr(send.Sender, "_drained", freeze_then_kill)
-        # Where the connection was to that very server, it is lost at once.
-        with pytest.raises((RestoreError, ConnectionLostError)):
-            await restore_stream(session, backup, RestoreOptions())
-        monkeypatch.undo()
+        result = await restore_stream(session, backup, RestoreOptions())
+    assert (result.status, len(trio.running)) == ("created", 2)
 
     def start_again() -> None:
         for each in trio.nodes:

@@ -12,6 +12,7 @@ import pytest
 
 from chaos.driver import drive
 from integration import rounds
+from integration.faults import fill, taker
 from integration.runbook import Runbooks
 from servers import oracle
 from servers.ansible import run_module
@@ -275,3 +276,56 @@ def test_a_backup_without_a_meta_leader(make_cluster, make_server, tmp_path):
     server = make_server()
     rounds.restore_stream(server, tmp_path / "Q")
     assert {name: one["num_pending"] for name, one in oracle.consumers(server, "Q").items()} == {"fast": 15, "slow": 20}
+
+
+def restore_with_crash(cluster, path, count, replicas, point, victim):
+    """Back up and delete `count` streams. Their restore loses a server at `point`. Returns its result, and them."""
+    names = [f"S{number}" for number in range(count)]
+    for name in names:
+        fill(cluster, name, 100_000, message=1000, num_replicas=replicas)
+    cluster.settle()
+    rounds.backup_account(cluster, path)
+    saved = {name: oracle.fetch(cluster, name) for name in names}
+    rounds.delete_all(cluster)
+
+    def crash(reached, _running):
+        if reached.name.endswith(point):
+            victim(cluster).kill()
+        return ""
+
+    result = drive("account_restore", {**cluster.connection(), "path": str(path), "chunk_size": 20_000}, crash)
+    assert len(cluster.running) == 2, result
+    return result, saved
+
+
+@pytest.mark.min_server("2.12")
+@pytest.mark.parametrize(
+    ("count", "replicas", "point", "victim"),
+    [
+        (1, 3, "send.publish:chunk#2", taker),
+        # The cluster assigns one of eight restores to the crashed server in 96 % of the runs.
+        pytest.param(8, 3, "execute.announce:STREAM.RESTORE#1", follower, marks=pytest.mark.slow),
+        pytest.param(8, 1, "execute.announce:STREAM.RESTORE#1", follower, marks=pytest.mark.slow),
+    ],
+    ids=["receiver", "follower", "follower-R1"],
+)
+def test_a_server_crashes_during_the_run(make_cluster, tmp_path, count, replicas, point, victim):
+    cluster = make_cluster()
+    result, saved = restore_with_crash(cluster, tmp_path / "APP", count, replicas, point, victim)
+    assert not result.get("failed"), result["msg"]
+    assert {name: oracle.fetch(cluster, name) for name in saved} == saved
+    assert {oracle.stream_info(cluster, name)["config"]["num_replicas"] for name in saved} == {replicas}
+    assert len(rounds.warned(result, "replicas_behind", cause="offline")) == (count if replicas > 1 else 0)
+
+
+@pytest.mark.slow
+def test_the_only_replica_crashes_while_it_receives_the_data(make_cluster, tmp_path):
+    """Nothing shows whose stream has the name now, so the run may not delete it."""
+    cluster = make_cluster()
+    result, saved = restore_with_crash(cluster, tmp_path / "APP", 1, 1, "send.publish:chunk#2", taker)
+    assert result["failed"]
+    assert "node_loss" in result["msg"]
+    taker(cluster).start(wait=False).wait_listening()
+    cluster.wait_meta_leader()
+    rounds.restore_account(cluster, tmp_path / "APP")
+    assert oracle.fetch(cluster, "S0") == saved["S0"]

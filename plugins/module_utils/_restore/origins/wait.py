@@ -170,7 +170,7 @@ class _Replicas(_Wait):
         return replicas_of(info.config) > 1 and bool(why_not_replicated(info, ignored=self._down(info)))
 
     def _down(self, info: StreamInfo) -> tuple[PeerView, ...]:
-        return group_view(info.cluster).down(self._js.servers.found)
+        return group_view(info.cluster).down(self._js.servers.live)
 
     async def run(self) -> dict[str, list[Note]]:
         """Wait; returns warnings by stream."""
