@@ -123,11 +123,11 @@ class Sender:
             if time.monotonic() < self._end and await self._is_receiving() is False:
                 raise AbortedError(self._stream, self._suspicion, error=exc.error) from exc
             raise
-        except AbortedError as exc:
+        except AbortedError:
             # A server that drops a chunk reports no responders, as if the restore had ended. After the last chunks,
             # only another one shows that it has not.
             if await self._is_receiving():
-                raise ChunksLostError(self._stream) from exc
+                raise ChunksLostError(self._stream) from None
             raise
 
     async def _is_receiving(self) -> bool | None:
