@@ -23,9 +23,16 @@ INCIDENTS = ("--seed", "312", "235", "288", "25")
 def main() -> int:
     checkout.link_collection()
     started = time.monotonic()
+    # pylint takes longest and uses one core, so the short steps share the other one.
     outcomes = steps.run_side_by_side(
-        [tool("lint", "tools.lint", "--fast"), tool("programs", "servers.binaries", *CI_SERVERS, "cli")],
-        [tool("sanity", "tools.sanity", "--fast"), tool("tarball", "tools.build")],
+        [tool("sanity", "tools.sanity", "--fast")],
+        [
+            tool("lint", "tools.lint", "--fast"),
+            tool("programs", "servers.binaries", *CI_SERVERS, "cli"),
+            tool("tarball", "tools.build"),
+            tool("ansible-test units", "tools.ansible_test", "units", "tests/unit/nats/test_pages.py"),
+            tool("ansible-test integration", "tools.ansible_test", "integration", "jetstream_stream_backup"),
+        ],
     )
     # The static checks are over before the first cluster starts.
     newest = checkout.environment(NATSOPS_TEST_VERSION=LINES[-1])
@@ -34,10 +41,6 @@ def main() -> int:
     outcomes += steps.run_side_by_side(
         [tool("molecule", "tools.molecule", "default")],
         [Step("incidents", [sys.executable, "-m", "incidents", *INCIDENTS], environment=newest)],
-        [
-            tool("ansible-test units", "tools.ansible_test", "units", "tests/unit/nats/test_pages.py"),
-            tool("ansible-test integration", "tools.ansible_test", "integration", "jetstream_stream_backup"),
-        ],
     )
     return steps.report("ci", outcomes, time.monotonic() - started)
 
