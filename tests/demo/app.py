@@ -71,11 +71,16 @@ class App(kit.App):
 
     async def _prepare(self) -> None:
         js = self.client.jetstream(timeout=15)
-        await js.add_stream(StreamConfig("ORDERS", subjects=["orders.>"], num_replicas=3))
-        await js.add_stream(StreamConfig("METRICS", subjects=["metrics.>"], num_replicas=1))
-        await js.add_stream(StreamConfig("JOBS", subjects=["jobs.>"], num_replicas=3, retention="workqueue"))  # type: ignore[arg-type]
-        await js.add_stream(StreamConfig("ORDERS_COPY", mirror=StreamSource("ORDERS"), num_replicas=3))
-        settings = await js.create_key_value(KeyValueConfig("SETTINGS", history=5, replicas=3))
+        for config in (
+            StreamConfig("ORDERS", subjects=["orders.>"], num_replicas=3),
+            StreamConfig("METRICS", subjects=["metrics.>"], num_replicas=1),
+            StreamConfig("JOBS", subjects=["jobs.>"], num_replicas=3, retention="workqueue"),  # type: ignore[arg-type]
+            StreamConfig("ORDERS_COPY", mirror=StreamSource("ORDERS"), num_replicas=3),
+        ):
+            # A new cluster still closes duplicate routes, which can lose the response.
+            await self._again(functools.partial(js.add_stream, config), f"creating {config.name}")
+        bucket = functools.partial(js.create_key_value, KeyValueConfig("SETTINGS", history=5, replicas=3))
+        settings = await self._again(bucket, "creating SETTINGS")
         for stream, count in (("ORDERS", 1500), ("METRICS", 300), ("JOBS", 200)):
             await self._send(stream, count)
         for number in range(60):
