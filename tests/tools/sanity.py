@@ -156,6 +156,16 @@ def run(words: list[str], where: Path, found: dict[str, Path]) -> tuple[int, str
     return done.returncode, done.stdout.decode(errors="replace")
 
 
+def create_shared_environment(where: Path, found: dict[str, Path]) -> None:
+    """Create the virtual environment that all tests without requirements share, before they run concurrently.
+
+    ansible-test takes no lock: it deletes an environment that another process is still creating.
+    """
+    code, output = run([*command(found, ("action-plugin-docs",), ()), "--prime-venvs"], where, found)
+    if code:
+        raise SystemExit(f"ansible-test could not create its virtual environment:\n{output}")
+
+
 def main() -> int:
     """Run the tests in two halves side by side; print what they said, and in the end what ran and what could not."""
     started = time.monotonic()
@@ -167,6 +177,7 @@ def main() -> int:
     use_released_dill()
     absent = [version for version in versions if version not in found]
     where = prepare(checkout.CACHE / "sanity")
+    create_shared_environment(where, found)
     with ThreadPoolExecutor(2) as pool:
         parts = commands(found, chosen, fast="--fast" in sys.argv)
         results = list(pool.map(lambda words: run(words, where, found), parts))
