@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from ansible.module_utils import _internal
+from ansible.module_utils import _internal, basic
 from ansible.module_utils.common import warnings
 from ansible.module_utils.testing import patch_module_args
 
@@ -128,6 +128,8 @@ def run_here(
         mock.patch.dict(os.environ, {**kept, **(env or {})}, clear=True),
         # Unit tests in this process load Ansible's controller, under which a module's warnings go to the terminal.
         mock.patch.object(_internal, "is_controller", False),
+        # Since 2.22, a module installs a signal handler for stack traces, which fails outside the main thread.
+        mock.patch.object(basic, "_debug", create=True),
         patch_module_args({**args, "_ansible_check_mode": check}),
         contextlib.redirect_stdout(out),
         contextlib.suppress(SystemExit),

@@ -52,7 +52,7 @@ def verbosity_settings(arguments: Iterable[str]) -> dict[str, str]:
 def playbook_environment(home: Path, **more: str) -> dict[str, str]:
     """The environment of an ansible-playbook that is kept apart from whatever is configured for this user."""
     kept = {key: value for key, value in os.environ.items() if not key.startswith(("NATS_", "ANSIBLE_", "PYTHON"))}
-    return {
+    environment = {
         **kept,
         "PYTHONPATH": str(KEPT),
         "PYTHONHASHSEED": os.environ.get("PYTHONHASHSEED", "random"),
@@ -65,6 +65,12 @@ def playbook_environment(home: Path, **more: str) -> dict[str, str]:
         "ANSIBLE_NOCOLOR": "true",
         **more,
     }
+    # ansible-core binds a Unix socket below TMPDIR. Python 3.15 uses /tmp instead if the socket's path would be too
+    # long, but underestimates it by four bytes. Ansible cannot start with these lengths, which `tmp_path` can have.
+    if 76 <= len(environment.get("TMPDIR", "")) < 80:
+        environment["TMPDIR"] += "/tmp"
+        os.makedirs(environment["TMPDIR"], exist_ok=True)
+    return environment
 
 
 class ModuleProcess:
