@@ -54,6 +54,8 @@ def test_playbooks(make_server, tmp_path):
     fill(server)
     own = {"natsops_connection": server.connection(), "natsops_path": str(tmp_path / "APP")}
     runbooks = Runbooks(server, tmp_path, **own)
+    # With the newest cryptography, ansible-core 2.22.1 prints this on every start, before it loads a collection.
+    runbooks.environment["PYTHONWARNINGS"] = "ignore:DSA is deprecated::ansible._internal._ssh._ssh_agent"
     before = oracle.picture(server, ["JOBS", "ORDERS"])
     ran = runbooks.run("account_backup", natsops_exclude=["KV_*"])
     assert (ran.code, ran.recap["changed"], "deprecated" in ran.output) == (0, 1, False), ran.output
