@@ -438,7 +438,7 @@ class _Judge:
                 now = info if after.queue else after.consumers.get(consumer, info)
                 endless = max(info["config"]["max_deliver"], now["config"]["max_deliver"]) < 0
                 open_ones = memory.seen - memory.finished if endless else ()
-                if info["config"]["ack_policy"] == "all":
+                if info["config"]["ack_policy"] == "all" and self._twins.first.system.line < (2, 14):
                     # Server bug `removal_acknowledges`.
                     open_ones = {seq for seq in open_ones if seq > info["ack_floor"]["stream_seq"]}
                 skips = info["config"]["deliver_policy"] == "last_per_subject"

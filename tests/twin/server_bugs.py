@@ -131,7 +131,7 @@ async def soon(condition, seconds=PATIENCE):
 # Consumers
 
 
-@bug(servers=3)
+@bug(V12, servers=3)
 async def refused_consumer_stays(c):
     """A cluster goes on listing a consumer that the stream has refused."""
     await c.stream(retention="workqueue")
@@ -141,7 +141,7 @@ async def refused_consumer_stays(c):
     return await c.lists("second")
 
 
-@bug()
+@bug(V12)
 async def purge_forgets_nak(c):
     """After a purge of other messages, a refused message is not delivered again until `ack_wait` ends."""
     await c.stream()
@@ -193,7 +193,7 @@ async def floor_starts_at_zero(c):
     return not (await c.info())["ack_floor"]["stream_seq"]
 
 
-@bug()
+@bug(V12)
 async def removal_acknowledges(c):
     """With `ack_policy: all`, the removal of a pending message acknowledges all earlier ones."""
     await c.stream()

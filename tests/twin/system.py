@@ -20,7 +20,7 @@ from servers.cluster import Cluster
 from servers.config import Options
 from servers.server import Server
 
-from .case import Fault
+from .case import Fault, line_of
 from .picture import SOURCE, Message, Picture
 
 # Only a fault waits so long. A copy that has lost its origin tries again after 10, 20 and 30 seconds.
@@ -59,6 +59,7 @@ class System:
     def __init__(self, name, version, servers, server_name="n1"):
         self.name, self._server_name = name, server_name
         self.endpoint = self.client = self.js = self._reader = None
+        self.line = line_of(version)
         self._options = Options(version=version, tags=TAGS)
         self._servers = servers
         self._read, self._sources = {}, {}
@@ -144,7 +145,8 @@ class System:
 
     async def create_refused_consumer(self, stream, name, config):
         """Server bug `refused_consumer_stays`. A cluster does not always pass on the refusal either."""
-        self._refused.add((stream, name))
+        if self.line < (2, 14):
+            self._refused.add((stream, name))
         with contextlib.suppress(asyncio.TimeoutError):
             if "error" not in await asyncio.wait_for(self.create_consumer(stream, name, config), 10):
                 raise Fault("answers_differ", f"the {self.name} twin takes the overlapping consumer {stream} > {name}")

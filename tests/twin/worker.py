@@ -74,7 +74,8 @@ class Worker:
 
     async def refuse_again(self):
         """Server bug `purge_forgets_nak`. A rollup is a purge too."""
-        if refused := sorted(self.memory.seen - self.memory.finished - self.memory.holds):
+        refused = sorted(self.memory.seen - self.memory.finished - self.memory.holds)
+        if refused and self._system.line < (2, 14):
             await self._give_back((await self._look())[1], refused)
 
     async def _give_back(self, info, sequences):

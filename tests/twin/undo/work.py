@@ -81,7 +81,8 @@ class Work:
             if _reads(info, message) and merge.moved(seq) in merge.now.messages:
                 if live:
                     due, may = _open(live, memory, message, merge.live), _unfinished(memory, seq)
-                    due = due and not _ended_by_loss(live, memory, message, merge.live)
+                    if self._twins.first.system.line < (2, 14):
+                        due = due and not _ended_by_loss(live, memory, message, merge.live)
                     # With its new sequence, a message can be behind the start of a consumer.
                     may = may or (merge.offset and seq not in memory.finished and "opt_start_seq" in info["config"])
                 elif merge.reborn and message != merge.backup.messages.get(seq):
