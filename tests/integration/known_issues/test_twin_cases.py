@@ -45,6 +45,15 @@ def test_the_merge_of_a_sourcing_bucket():
 @pytest.mark.xfail(
     strict=True,
     raises=Fault,
+    reason="The merge of a recreated interest stream can warn of `position_unproven` without need.",
+)
+def test_the_merge_of_a_recreated_interest_stream():
+    replay("recreated-interest-stream", "position_unproven")
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=Fault,
     reason="Before 2.15, a failback takes no safety backup of a memory stream that it deletes.",
 )
 def test_the_failback_of_a_memory_stream():
