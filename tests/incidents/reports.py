@@ -5,11 +5,10 @@
 
 from __future__ import annotations
 
-import json
-import shlex
 from typing import Any
 
 from integration.advice import commands
+from tools.printed import parse
 
 Report = dict[str, Any]
 LOSS, UNSURE, CLEAR = "loss", "cannot tell", "all-clear"
@@ -64,16 +63,6 @@ def calls_lost(report: Report, label: str) -> bool:
     return report["verb"] == "assess" and bool(codes(report, label) & _LOST)
 
 
-def parse(command: str) -> tuple[str, dict[str, Any]]:
-    """The runbook and the variables of a printed command. `--check` is dropped."""
-    _program, playbook, *words = shlex.split(command)
-    variables: dict[str, Any] = {}
-    for flag, value in zip(words, words[1:]):
-        if flag == "-e":
-            variables.update(json.loads(value) if value.startswith("{") else [value.split("=", 1)])
-    return playbook.rpartition(".")[2], variables
-
-
 def _playbooks(lines: list[str]) -> list[tuple[str, dict[str, Any]]]:
     return [parse(one) for line in lines for one in commands(line) if one.startswith("ansible-playbook ")]
 
@@ -89,7 +78,7 @@ def leads_to_history(report: Report) -> bool:
 
 def needs_room(report: Report) -> bool:
     """Whether a merge was refused because the stream's limits cannot hold all messages."""
-    return report["outcome"] == "refused" and "restore_options.allow_data_loss" in report["sentence"]
+    return report["outcome"] == "refused" and "restore_allow_data_loss" in report["sentence"]
 
 
 def left_out(report: Report) -> bool:

@@ -53,7 +53,9 @@ def default(option: dict[str, Any]) -> str:
     """Return the default of an option as a table's cell."""
     if option.get("required"):
         return "required"
-    value = option.get("default")
+    if "default" not in option:
+        return "not set"
+    value = option["default"]
     shown = value if isinstance(value, str) and value else json.dumps(value)
     return f"`{shown}`".replace("|", "\\|")
 

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import hooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import restoring
 
 from tools import checkout, role_readmes
 
@@ -56,7 +57,8 @@ def test_defaults_are_those_of_the_specification(role: Path) -> None:
     assert {name: value for name, value in defaults.items() if not name.startswith(shared)} == described
     for name, option in options.items():
         assert option.get("description"), name
-        assert ("default" in option) != bool(option.get("required")), f"{name} has neither or both"
+        passed_on = name.removeprefix(f"{role.name}_") in restoring.without_default(role.name)
+        assert ("default" in option) + bool(option.get("required")) + passed_on == 1, name
 
 
 @each_role

@@ -42,7 +42,7 @@ _SUBJECTS = ("subjects", "exclude_subjects", "filter_subjects", "keys")
 #: Commas and spaces are part of their entries.
 _CONTENT = ("headers", "exclude_headers", "payload_match", "exclude_payload_match")
 #: The entries of these lists are written `ACCOUNT > STREAM`.
-_LABELS = ("given_up", "replace_confirm")
+_LABELS = ("given_up", "replace_confirm", "accept_loss_of")
 
 
 @dataclasses.dataclass
@@ -61,6 +61,14 @@ def read_options(spec: Spec, given: t.Mapping[str, t.Any], prefix: str = "") -> 
     return found
 
 
+def list_text(variable: str, entries: t.Sequence[str]) -> str:
+    """A list of a role as one text; empty if `read_options` would not read the same entries from it."""
+    name = next((one for one in (*_CONTENT, *_SUBJECTS, *_LABELS) if variable.endswith(f"_{one}")), variable)
+    text = ",".join(one.replace(" > ", ">") if name in _LABELS else one for one in entries)
+    found = read_options({name: {"type": "list", "elements": "str"}}, {name: text})
+    return text if not found.errors and found.read[name] == list(entries) else ""
+
+
 def is_number(value: object) -> bool:
     """Whether it is a number and no truth value. On the controller, Ansible has its own subclasses for numbers."""
     return isinstance(value, (int, float)) and not isinstance(value, bool)
@@ -73,7 +81,7 @@ def unit_of(name: str, option: Spec) -> str:
     any of its tasks can read them.
     """
     of_role = option.get("type") == "raw" and is_number(option.get("default"))
-    if of_role or name == "timeout" or (option.get("type") == "float" and name != "fraction"):
+    if of_role or name in ("timeout", "settle_timeout") or (option.get("type") == "float" and name != "fraction"):
         return "d" if name.endswith("_days") else "s"
     return ""
 

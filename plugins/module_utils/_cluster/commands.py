@@ -15,6 +15,7 @@ import re
 import shlex
 import typing as t
 
+from .._base.arguments import list_text
 from .._base.paths import account_of
 
 PLAYBOOK = "ansible-playbook natsops.jetstream."
@@ -22,13 +23,15 @@ _MODULE = "ansible localhost -m natsops.jetstream."
 _SET = re.compile(r"\d{8}T\d{6}Z")
 #: How Ansible marks a text in JSON that is not a template.
 UNSAFE = "__ansible_unsafe"
-_TEMPLATE = re.compile(r"\{[{%#]")
-_PLAIN = re.compile(r"[\w.,:@/+-]+", re.ASCII)
+_TEMPLATE = re.compile(r"\{[{%#]|^#jinja2:")
+#: What can follow a command in a sentence.
+PUNCTUATION = ".,;:)"
 
 
 def run(verb: str, variables: t.Mapping[str, t.Any]) -> str:
-    """The command that runs a playbook with variables."""
-    return " ".join([f"{PLAYBOOK}{verb}", *map(shlex.quote, words_for(literal(variables)))])
+    """The command that runs a playbook with variables of its role, which reads lists, numbers and booleans as text."""
+    texts = {name: _as_text(name, value) for name, value in variables.items()}
+    return " ".join([f"{PLAYBOOK}{verb}", *map(_for_shell, words_for(literal(texts)))])
 
 
 def module(name: str, options: t.Mapping[str, t.Any]) -> str:
@@ -46,13 +49,37 @@ def literal(value: t.Any) -> t.Any:
 
 
 def words_for(variables: t.Mapping[str, t.Any]) -> list[str]:
-    """The options of ansible-playbook for variables: `name=value` if that is enough, else JSON."""
-    plain = {name: value for name, value in variables.items() if isinstance(value, str) and _PLAIN.fullmatch(value)}
-    others = {name: value for name, value in variables.items() if name not in plain and value not in ("", None, [], {})}
-    words = [word for name, value in plain.items() for word in ("-e", f"{name}={value}")]
-    if len(others) == 1 and min(others).endswith("_planned_sets"):
-        return ["-e", json.dumps(others), *words]  # people and programs look for the confirmation at the end
+    """The options of ansible-playbook for variables. Each keeps its type, so only a text can be `name=value`."""
+    given = {name: value for name, value in variables.items() if value not in ("", None, [])}
+    plain = {name: text for name, value in given.items() if isinstance(value, str) and (text := _for_ansible(value))}
+    others = {name: value for name, value in given.items() if name not in plain}
+    words = [word for name, text in plain.items() for word in ("-e", f"{name}={text}")]
     return [*words, "-e", json.dumps(others)] if others else words
+
+
+def _as_text(name: str, value: t.Any) -> t.Any:
+    """The text that a role reads as this value; the value itself if there is none."""
+    if isinstance(value, (bool, int, float)):
+        return json.dumps(value)
+    if isinstance(value, (list, tuple)) and all(isinstance(one, str) for one in value):
+        text = list_text(name, value)
+        return text if _for_ansible(text) else list(value)
+    return value
+
+
+def _for_ansible(text: str) -> str:
+    """A value for Ansible's name=value parser, which splits at spaces and decodes escapes; empty if it cannot be."""
+    if not text.isprintable() or "\\" in text or _TEMPLATE.search(text):
+        return ""
+    if not set(text) & set(" '\""):
+        return text
+    return next((f"{quote}{text}{quote}" for quote in "\"'" if quote not in text), "")
+
+
+def _for_shell(word: str) -> str:
+    """A command can end a sentence, so its own punctuation is quoted too."""
+    quoted = shlex.quote(word)
+    return f"'{word}'" if quoted.endswith(tuple(PUNCTUATION)) else quoted
 
 
 def restore_beside(path: str, account: str) -> str:

@@ -30,7 +30,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.result_warnings 
 from . import directories, shortcuts
 from .command_line import HIDDEN, without_logins
 from .report import Json, plain, texts
-from .shared import variables
+from .shared import restoring, variables
 from .shared.modules import NO_MODULE, Ask
 from .shared.variables import ClusterVariables
 
@@ -248,6 +248,8 @@ def refusal(verb: str, given: t.Any, options: t.Any, *, discovers: bool = False)
     errors = arguments.errors or ArgumentSpecValidator(plain(options)).validate(known).error_messages
     if errors:
         return " ".join(f"{error.rstrip('.')}." for error in errors)
+    if verb in restoring.WITH_DEFAULT and (contradiction := _contradiction(verb, given, options)):
+        return contradiction
     accounts, system = f"{verb}_accounts", f"{verb}_system"
     if verb in _NEED_ACCOUNTS and not (known.get(accounts) or discovers):
         return (
@@ -268,6 +270,19 @@ def refusal(verb: str, given: t.Any, options: t.Any, *, discovers: bool = False)
         _check_copies(known.get(f"{verb}_copies") or [], f"{verb}_copies")
     except (InputError, StoreError) as exc:
         return str(exc)
+    return ""
+
+
+def _contradiction(verb: str, given: t.Any, options: t.Any) -> str:
+    """A refusal if `<verb>_options` and the variable of one of its keys have different values; else empty."""
+    own = own_variables(verb, given, options)
+    keys = own_variables(verb, {f"{verb}_{key}": one for key, one in (own.get("options") or {}).items()}, options)
+    for name, value in restoring.plain_options({**own, "verb": verb}).items():
+        if keys.get(name) not in (None, value):
+            return (
+                f"{verb}_{name} is {json.dumps(value)}, but {verb}_options sets {name} to {json.dumps(keys[name])}. "
+                "Remove one of them. Nothing was changed."
+            )
     return ""
 
 

@@ -78,7 +78,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     facts["blocked"] = _without_backups(facts)
     # An empty value would hide the environment variable of the module.
     options = {"safety_path": own["safety_path"]} if own.get("safety_path") else {}
-    return restoring.preview(ask, own, facts, decide, {**options, **own["options"]}, functools.partial(_predict, facts))
+    return restoring.preview(
+        ask, own, facts, decide, {**options, **facts["options"]}, functools.partial(_predict, facts)
+    )
 
 
 def _require_target(picture: Picture) -> str:
@@ -249,7 +251,7 @@ def _unplaceable(picture: Picture, backups: t.Sequence[SourceBackup], options: J
     if wanting := text.listing(_label(one) for one in backups if needed(one) > len(servers)):
         return (
             f"restoring {wanting} requires {most} servers, but only {len(servers)} responded. Start more servers, or "
-            f"set cluster_loss_options.replicas to {len(servers)} and raise the replica count later."
+            f"set cluster_loss_replicas to {len(servers)} and raise the replica count later."
         )
     for one in () if "placement" in options else backups:
         tags = set((one["config"].get("placement") or {}).get("tags") or ())
@@ -258,7 +260,7 @@ def _unplaceable(picture: Picture, backups: t.Sequence[SourceBackup], options: J
             return (
                 f"{_label(one)} requires {text.count(_replicas(one, options), 'server')} tagged "
                 f"{', '.join(sorted(tags))}, but the target has {len(fitting)}. Tag the servers, or set "
-                "cluster_loss_options.placement."
+                "cluster_loss_placement."
             )
     return ""
 
@@ -468,7 +470,9 @@ def _again(facts: Facts, decision: RestoreDecision) -> Json:
     if planned := facts.get("planned_sets"):
         # By the time of a rerun, retention may have deleted the planned sets of the accounts that are in use again.
         finished = {run["source"]["account"] for run in facts.get("runs") or () if not has_failed(run["result"])}
-        variables["cluster_loss_planned_sets"] = {name: planned[name] for name in planned if name not in finished}
+        variables["cluster_loss_planned_sets"] = restoring.planned_entries(
+            {name: planned[name] for name in planned if name not in finished}
+        )
     return variables
 
 

@@ -15,11 +15,16 @@ import shlex
 import typing as t
 
 from ansible import constants, context
+from ansible.parsing.quoting import unquote
 from ansible.parsing.splitter import parse_kv
 from ansible.parsing.yaml.loader import AnsibleLoader
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, secrets_in
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, words_for
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import (
+    PLAYBOOK,
+    PUNCTUATION,
+    words_for,
+)
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.relative_paths import is_relative
 
 from .report import Json, Report, plain
@@ -66,8 +71,6 @@ _OPENS = {
     "identity_file": "{{ jetstream_identity_file | default(omit, true) }}",
     "identity_command": "{{ jetstream_identity_command | default(omit, true) }}",
 }
-# The end of a sentence, after a command.
-_PUNCTUATION = ".,;:)"
 # The address of a webhook is its secret. client_key is a path, and lock_key a name.
 _SECRET = re.compile("pass|token|seed|secret|^vault_|(?<!client)(?<!lock)_key$|webhook(?!_format)", re.IGNORECASE)
 # People also write / and @ into passwords, without encoding them.
@@ -196,7 +199,7 @@ def _ad_hoc(module: str, quoted: str, call: Call) -> str:
 
 
 def _completed(match: re.Match[str], call: Call) -> str:
-    words = match["given"].rstrip(_PUNCTUATION)
+    words = match["given"].rstrip(PUNCTUATION)
     try:
         given = _variables(words)
     except ValueError:
@@ -213,6 +216,9 @@ def _command(verb: str, given: Json, call: Call) -> str:
         return launch(verb, given)
     names = {name: _name_for(verb, name, call) for name in call.variables}
     kept = {new: without_logins(name, call.variables[name]) for name, new in names.items() if new}
+    if isinstance(options := kept.get(f"{verb}_options"), dict):
+        # Even if nothing remains of it, it hides the dictionary of the inventory, as it did in this run.
+        kept[f"{verb}_options"] = {key: one for key, one in options.items() if f"{verb}_{key}" not in given}
     playbook = [call.playbook, *call.selection] if verb == call.verb else [f"natsops.jetstream.{verb}"]
     return shlex.join(["ansible-playbook", *playbook, *call.words, *words_for({**kept, **given})])
 
@@ -234,7 +240,7 @@ def _variables(text: str) -> Json:
             found.update(json.loads(word))
         else:
             name, _equal, value = word.partition("=")
-            found[name] = value
+            found[name] = unquote(value)
     return found
 
 

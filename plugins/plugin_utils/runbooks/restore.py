@@ -79,7 +79,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
         # An empty value would hide the environment variable of the module.
         options["safety_path"] = own["safety_path"]
     facts["saved_in"] = strays.place(own)
-    decision = restoring.preview(ask, own, facts, decide, {**options, **own["options"]})
+    decision = restoring.preview(ask, own, facts, decide, {**options, **facts["options"]})
     state, unusable = saved_state.read_if_usable(ask, own) if decision["plan"] else ({}, "")
     facts["reverted"] = saved_state.reverted(facts, state) if state else []
     if unusable:

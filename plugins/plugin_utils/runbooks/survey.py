@@ -8,9 +8,15 @@ from __future__ import annotations
 
 import datetime
 import json
+import pathlib
 import typing as t
 
+from ansible.parsing.dataloader import DataLoader
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import read_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import UNSAFE
+
+from .engine import VERBS
+from .shared import restoring
 
 #: Operators may start these runbooks only through their workflows.
 _WORKFLOWS = {
@@ -59,18 +65,30 @@ def launch(verb: str, variables: t.Mapping[str, t.Any]) -> str:
     answers, others = [], []
     # A workflow makes its own plan.
     variables = {name: value for name, value in variables.items() if name != f"{verb}_planned_sets"}
-    for name, value in variables.items():
+    unasked = ("path", "repository", "safety_path", *restoring.without_default(verb))
+    for name, value in _with_lists(verb, variables).items():
         own = name.removeprefix(f"{verb}_")
         question = own.replace("_", " ").capitalize()
         if own == "repository" and verb not in _WORKFLOWS:  # a workflow ignores credentials given at launch
             others.append(f"a credential for the repository {_answer(value)}")
-        elif own in ("options", "path", "repository"):
+        elif own in unasked:
             others.append(f"the inventory variable {name}: {json.dumps(value)}")
         elif isinstance(value, list):
             answers.append(f"{question}{' (one per line)' if len(value) > 1 else ''}: {', '.join(map(_answer, value))}")
         else:
             answers.append(f"{question}: {_answer(value)}")
     return f"{what} with {'; '.join([*answers, *others])}" if variables else what
+
+
+def _with_lists(verb: str, variables: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
+    """The variables of a command, which has each list as one text, with their entries."""
+    path = pathlib.Path(__file__).parents[3] / "roles" / verb / "meta" / "argument_specs.yml"
+    texts = {name: value for name, value in variables.items() if isinstance(value, str)}
+    if not (texts and verb in VERBS):  # somebody else can have written the command
+        return dict(variables)
+    options = DataLoader().load_from_file(str(path))["argument_specs"]["main"]["options"]
+    lists = {name: one for name, one in options.items() if one["type"] == "list"}
+    return {**variables, **read_options(lists, texts, f"{verb}_").read}
 
 
 def _answer(value: t.Any) -> str:

@@ -69,8 +69,11 @@ _OF_PREFIX = {
     },
     "restore|cluster_loss|verify|drill|history": {rf"(source|src|from){_DIRECTORY}": "*repository"},
     "restore|cluster_loss": {
-        **{name: f"*options.{name}" for name in ("replicas", "config", "subjects", "since")},
-        "cluster|tags?|placement": "*options.placement",
+        "cluster|tags?": "*placement",
+        "num_replicas|replica_count": "*replicas",
+        "(filter|include|only)_subjects?|filter": "*subjects",
+        "(up_)?to(_seq(uence)?)?|(until|last|end)_seq(uence)?": "*until",
+        "(from|since|first|start)_seq(uence)?": "*since",
     },
     "node_loss|quorum_loss|evacuate|salvage|scale_down|replace_disks": {
         "(dead_)?(node|peer|server|host)s?(_names?)?": "*server *servers *dead"
@@ -106,7 +109,7 @@ def _variable(prefix: str, candidate: str, known: t.Collection[str]) -> str:
     if not candidate.startswith("*"):
         return candidate
     option = candidate[1:]
-    if f"{prefix}_{option.partition('.')[0]}" in known:
+    if f"{prefix}_{option}" in known:
         return f"{prefix}_{option}"
     if runbook == "backup" and f"jetstream_{option}" in known:
         return f"jetstream_{option}"

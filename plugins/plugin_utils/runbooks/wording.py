@@ -13,7 +13,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 
 from .shared import restoring
 
-_RESTORING = ("restore", "cluster_loss")
 _SERVERS = ("node_loss", "quorum_loss", "salvage")
 #: Options that these have as variables of their own.
 _OWN = ("placement", "accept_stale", "last_picture", "wait_timeout")
@@ -52,14 +51,13 @@ def on_kubernetes(value: t.Any) -> t.Any:
 
 
 def _variable(verb: str, option: str, *, merges: bool) -> str:
-    if verb not in _RESTORING:
+    if verb not in restoring.WITH_DEFAULT:
         return f"{verb}_{option}" if verb in _SERVERS and option in _OWN else option
     if option == "on_conflict":
         # Only restore replaces streams.
         own = verb == "restore" or merges
         return f"{verb}_on_conflict" if own else "restore_on_conflict, of natsops.jetstream.restore,"
-    own = option == "safety_path" or (verb, option) == ("restore", "safety_backup")
-    return f"{verb}_{option}" if own else f"{verb}_options.{option}"
+    return f"{verb}_{option}"
 
 
 def in_runbook(verb: str, value: t.Any) -> t.Any:

@@ -58,7 +58,9 @@ argument_specs:
         default: ""
       cluster_loss_planned_sets:
         description:
-          - The backup set that a plan showed for each account. It is restored instead of the latest set.
+          - >-
+            The backup set that a plan showed for each account, as C(ACCOUNT/SET@TIME). It is restored instead of the
+            latest set.
           - The printed confirmation command and the AWX workflow set this variable.
         type: raw
         default: "{{ natsops_cluster_loss.planned_sets | default({}) if common_job | default('') == 'approved' else {} }}"
@@ -106,11 +108,175 @@ argument_specs:
         type: str
         default: "{{ jetstream_safety_path | default('') }}"
         version_added: 1.1.0
+      cluster_loss_until:
+        description:
+          - Restore only messages up to and including this time or, for a single stream, this sequence number.
+        type: str
+        version_added: 1.4.0
+      cluster_loss_since:
+        description:
+          - Restore only messages from this time or, for a single stream, from this sequence number.
+        type: str
+        version_added: 1.4.0
+      cluster_loss_subjects:
+        description:
+          - Restore only messages on these subjects. Wildcards are allowed.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      cluster_loss_exclude_subjects:
+        description:
+          - Omit messages on these subjects. Wildcards are allowed.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      cluster_loss_headers:
+        description:
+          - >-
+            Restore only messages with one of these headers, each given as C(NAME) or C(NAME:VALUE). A comma in a value
+            is part of that value.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      cluster_loss_exclude_headers:
+        description:
+          - Omit messages with one of these headers, written as in O(cluster_loss_headers).
+        type: list
+        elements: str
+        version_added: 1.4.0
+      cluster_loss_payload_match:
+        description:
+          - >-
+            Restore only messages whose payload matches one of these regular expressions. A string is one expression,
+            even with commas.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      cluster_loss_exclude_payload_match:
+        description:
+          - Omit messages whose payload matches one of these regular expressions.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      cluster_loss_consumers_ahead:
+        description:
+          - >-
+            Action for consumers whose position is beyond O(cluster_loss_until). By default they are rewound to that
+            point (V(move)). V(leave_out) does not restore them.
+        type: str
+        choices: [move, leave_out]
+        version_added: 1.4.0
+      cluster_loss_redeliver:
+        description:
+          - Whether a merge redelivers the restored messages to consumers that are already past them. Off by default.
+        type: bool
+        version_added: 1.4.0
+      cluster_loss_allow_data_loss:
+        description:
+          - >-
+            Whether a merge may omit the oldest backed-up messages if the stream's limits leave no room for them. Off by
+            default.
+        type: bool
+        version_added: 1.4.0
+      cluster_loss_accept_loss_of:
+        description:
+          - >-
+            Other streams whose orphaned replicas the restore may destroy. Each entry is an account or C(ACCOUNT >
+            STREAM).
+        type: list
+        elements: str
+        version_added: 1.4.0
+      cluster_loss_replicas:
+        description:
+          - Number of replicas of the restored streams. Defaults to the number in each backup.
+        type: int
+        version_added: 1.4.0
+      cluster_loss_placement:
+        description:
+          - >-
+            Placement of the restored streams, with the keys C(cluster) and C(tags). Defaults to the placement in each
+            backup.
+        type: dict
+        version_added: 1.4.0
+      cluster_loss_storage:
+        description:
+          - Storage type of the restored streams. Defaults to the type in each backup.
+        type: str
+        choices: [file, memory]
+        version_added: 1.4.0
+      cluster_loss_config:
+        description:
+          - >-
+            Stream configuration fields that override those in the backup. Use JetStream API field names, with durations
+            in nanoseconds.
+        type: dict
+        version_added: 1.4.0
+      cluster_loss_drop_unsupported:
+        description:
+          - Whether to drop configuration fields that the target server version does not support. Off by default.
+        type: bool
+        version_added: 1.4.0
+      cluster_loss_verify:
+        description:
+          - How thoroughly each backup is verified before any change. Defaults to V(quick).
+        type: str
+        choices: [quick, full]
+        version_added: 1.4.0
+      cluster_loss_stale:
+        description:
+          - >-
+            Whether to also restore older backups of streams that were deleted before the last backup, or that failed in
+            it. Off by default.
+        type: bool
+        version_added: 1.4.0
+      cluster_loss_parallel:
+        description:
+          - >-
+            Number of streams to restore concurrently. Defaults to V(auto), the highest number that the servers can
+            handle.
+        type: str
+        version_added: 1.4.0
+      cluster_loss_temp_path:
+        description:
+          - >-
+            Directory for the temporary file of a rewritten snapshot. Defaults to the system temporary directory, or to
+            O(cluster_loss_fetch_path) for a repository in an object store.
+        type: path
+        version_added: 1.4.0
+      cluster_loss_timeout:
+        description:
+          - Maximum time for the restore of one stream, in seconds or with a unit. Defaults to one hour.
+        type: raw
+        version_added: 1.4.0
+      cluster_loss_settle_timeout:
+        description:
+          - >-
+            Maximum time to wait for replicas, mirrors and sourcing streams to catch up, in seconds or with a unit.
+            Defaults to one minute.
+        type: raw
+        version_added: 1.4.0
+      cluster_loss_safety_backup:
+        description:
+          - Whether to take a safety backup before replacing a stream. On by default, and required for a merge.
+        type: bool
+        version_added: 1.4.0
+      cluster_loss_critical_warnings:
+        description:
+          - Warning codes to treat as errors, or V(all), as in M(natsops.jetstream.jetstream_account_restore).
+        type: list
+        elements: str
+        version_added: 1.4.0
+      cluster_loss_accept_warnings:
+        description:
+          - Warning codes to exempt from O(cluster_loss_critical_warnings=all).
+        type: list
+        elements: str
+        version_added: 1.4.0
       cluster_loss_options:
         description:
           - >-
-            Additional options for M(natsops.jetstream.jetstream_account_restore), such as C(replicas), C(placement) or
-            C(verify). A merge also accepts C(redeliver) and C(allow_data_loss).
+            Options for M(natsops.jetstream.jetstream_account_restore) as one dictionary. Each key also has a variable
+            of its own, such as O(cluster_loss_replicas). The run refuses if the two have different values.
         type: dict
         default: {}
       cluster_loss_given_up:

@@ -55,7 +55,9 @@ argument_specs:
         default: ""
       restore_planned_sets:
         description:
-          - The backup set that a plan showed for each account. It is restored instead of the latest set.
+          - >-
+            The backup set that a plan showed for each account, as C(ACCOUNT/SET@TIME). It is restored instead of the
+            latest set.
           - The printed confirmation command and the AWX workflow set this variable.
         type: raw
         default: "{{ natsops_restore.planned_sets | default({}) if common_job | default('') == 'approved' else {} }}"
@@ -135,11 +137,158 @@ argument_specs:
         type: list
         elements: str
         default: []
+      restore_until:
+        description:
+          - Restore only messages up to and including this time or, for a single stream, this sequence number.
+        type: str
+        version_added: 1.4.0
+      restore_since:
+        description:
+          - Restore only messages from this time or, for a single stream, from this sequence number.
+        type: str
+        version_added: 1.4.0
+      restore_subjects:
+        description:
+          - Restore only messages on these subjects. Wildcards are allowed.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      restore_exclude_subjects:
+        description:
+          - Omit messages on these subjects. Wildcards are allowed.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      restore_headers:
+        description:
+          - >-
+            Restore only messages with one of these headers, each given as C(NAME) or C(NAME:VALUE). A comma in a value
+            is part of that value.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      restore_exclude_headers:
+        description:
+          - Omit messages with one of these headers, written as in O(restore_headers).
+        type: list
+        elements: str
+        version_added: 1.4.0
+      restore_payload_match:
+        description:
+          - >-
+            Restore only messages whose payload matches one of these regular expressions. A string is one expression,
+            even with commas.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      restore_exclude_payload_match:
+        description:
+          - Omit messages whose payload matches one of these regular expressions.
+        type: list
+        elements: str
+        version_added: 1.4.0
+      restore_consumers_ahead:
+        description:
+          - >-
+            Action for consumers whose position is beyond O(restore_until). By default they are rewound to that point
+            (V(move)). V(leave_out) does not restore them.
+        type: str
+        choices: [move, leave_out]
+        version_added: 1.4.0
+      restore_redeliver:
+        description:
+          - Whether a merge redelivers the restored messages to consumers that are already past them. Off by default.
+        type: bool
+        version_added: 1.4.0
+      restore_allow_data_loss:
+        description:
+          - >-
+            Whether a merge may omit the oldest backed-up messages if the stream's limits leave no room for them. Off by
+            default.
+        type: bool
+        version_added: 1.4.0
+      restore_accept_loss_of:
+        description:
+          - >-
+            Other streams whose orphaned replicas the restore may destroy. Each entry is an account or C(ACCOUNT >
+            STREAM).
+        type: list
+        elements: str
+        version_added: 1.4.0
+      restore_replicas:
+        description:
+          - Number of replicas of the restored streams. Defaults to the number in each backup.
+        type: int
+        version_added: 1.4.0
+      restore_placement:
+        description:
+          - >-
+            Placement of the restored streams, with the keys C(cluster) and C(tags). Defaults to the placement in each
+            backup.
+        type: dict
+        version_added: 1.4.0
+      restore_storage:
+        description:
+          - Storage type of the restored streams. Defaults to the type in each backup.
+        type: str
+        choices: [file, memory]
+        version_added: 1.4.0
+      restore_config:
+        description:
+          - >-
+            Stream configuration fields that override those in the backup. Use JetStream API field names, with durations
+            in nanoseconds.
+        type: dict
+        version_added: 1.4.0
+      restore_drop_unsupported:
+        description:
+          - Whether to drop configuration fields that the target server version does not support. Off by default.
+        type: bool
+        version_added: 1.4.0
+      restore_verify:
+        description:
+          - How thoroughly each backup is verified before any change. Defaults to V(quick).
+        type: str
+        choices: [quick, full]
+        version_added: 1.4.0
+      restore_stale:
+        description:
+          - >-
+            Whether to also restore older backups of streams that were deleted before the last backup, or that failed in
+            it. Off by default.
+        type: bool
+        version_added: 1.4.0
+      restore_parallel:
+        description:
+          - >-
+            Number of streams to restore concurrently. Defaults to V(auto), the highest number that the servers can
+            handle.
+        type: str
+        version_added: 1.4.0
+      restore_temp_path:
+        description:
+          - >-
+            Directory for the temporary file of a rewritten snapshot. Defaults to the system temporary directory, or to
+            O(restore_fetch_path) for a repository in an object store.
+        type: path
+        version_added: 1.4.0
+      restore_timeout:
+        description:
+          - Maximum time for the restore of one stream, in seconds or with a unit. Defaults to one hour.
+        type: raw
+        version_added: 1.4.0
+      restore_settle_timeout:
+        description:
+          - >-
+            Maximum time to wait for replicas, mirrors and sourcing streams to catch up, in seconds or with a unit.
+            Defaults to one minute.
+        type: raw
+        version_added: 1.4.0
       restore_options:
         description:
           - >-
-            Additional options for M(natsops.jetstream.jetstream_account_restore), such as C(replicas), C(placement),
-            C(until), C(subjects) or C(verify). A merge also accepts C(redeliver) and C(allow_data_loss).
+            Options for M(natsops.jetstream.jetstream_account_restore) as one dictionary. Each key also has a variable
+            of its own, such as O(restore_replicas). The run refuses if the two have different values.
         type: dict
         default: {}
       restore_store:

@@ -75,7 +75,7 @@ def test_a_backup_does_not_hide_a_loss(make_server: MakeServer, tmp_path: Path) 
     )
     assert "APP > EMPTY, APP > GAPS no longer exist" in night.report["sentence"]
     assert f"-e restore_set={first['set']} " in night.report["next"][0]
-    assert '"restore_streams": ["EMPTY", "GAPS"]' in night.report["next"][0]
+    assert "-e restore_streams=EMPTY,GAPS " in night.report["next"][0]
 
     strict = runbooks.run("backup", backup_critical_warnings=["stream_deleted"])
     assert (strict.code, strict.report["next"][1:]) == (2, night.report["next"]), strict.output

@@ -45,8 +45,7 @@ def test_accounts_cannot_answer_without_a_meta_leader(make_cluster: Any, apps: l
     runbooks = Runbooks(cluster, tmp_path)
 
     def command(verb: str) -> str:
-        dead = """-e '{"quorum_loss_dead": ["n2", "n3"]}'"""
-        return f"ansible-playbook natsops.jetstream.quorum_loss -e @{verb}.json {dead}"
+        return f"ansible-playbook natsops.jetstream.quorum_loss -e @{verb}.json -e quorum_loss_dead=n2,n3"
 
     for verb, own in (("node_loss", {"node_loss_server": "n3"}), ("evacuate", {"evacuate_server": "n1"})):
         ran = runbooks.run(verb, **own)

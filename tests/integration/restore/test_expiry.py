@@ -164,7 +164,7 @@ def test_the_plan_and_the_closing_message(make_server: MakeServer, tmp_path: Pat
         assert ran.names("OLD", "{max_age: 0}", "JOBS > worker", "10 min", "UTC"), ran.output
         assert {"messages_expired", "expires_soon"} <= {one["code"] for one in ran.report["warning_details"]}
     given = advice(done.report["sentence"])
-    remedy = {"restore_options": {"config": given["restore_options.config"]}, "restore_streams": ["OLD"]}
+    remedy = {"restore_config": given["restore_config"], "restore_streams": ["OLD"]}
     remedy |= {"restore_on_conflict": given["restore_on_conflict"], "restore_replace_confirm": ["APP > OLD"]}
     assert runbooks.run("restore", restore_safety_path=safety, **remedy).code == 0
     assert rounds.messages(server, "OLD") == 2
@@ -193,5 +193,5 @@ def test_repairs(make_cluster: MakeCluster, tmp_path: Path, runbook: str, dead: 
     done = runbooks.paste(plan.report["next"][0])
     for ran in (plan, done):
         assert ran.code == 0, ran.output
-        assert ran.names("2 messages of APP > OLD", "restore_options.config", "JOBS > worker", "10 min"), ran.output
+        assert ran.names("2 messages of APP > OLD", "restore_config", "JOBS > worker", "10 min"), ran.output
         assert not ran.names("KEPT")

@@ -166,7 +166,7 @@ WRONG: list[tuple[str, dict[str, Any], str]] = [
     ("restore", {"jetstream_repository": "/nowhere/at/all"}, "no backups.* /nowhere/at/all"),
     ("cluster_loss", {"cluster_loss_confirm": "n2"}, "cluster_loss_confirm.*'n2'.*'n1'"),
     ("cluster_loss", {"cluster_loss_streams": ["PLAN"]}, ": EMPTY, PLAIN"),
-    ("cluster_loss", {"cluster_loss_options": {"replicas": 3}}, r"3 servers\D+1\b.*cluster_loss_options\.replicas"),
+    ("cluster_loss", {"cluster_loss_options": {"replicas": 3}}, r"3 servers\D+1\b.*cluster_loss_replicas"),
     ("cluster_loss", {"jetstream_system": {"servers": ["nats://127.0.0.1:1"]}}, "127.0.0.1:1"),
     ("assess", {"assess_fail_on": "all"}, ": none, warning, critical"),
     ("assess", {"assess_simulate_loss": ["n7"]}, "n1"),

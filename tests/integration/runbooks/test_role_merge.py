@@ -111,7 +111,7 @@ def test_limits_need_consent_and_consumers_can_get_all_again(scene, books):
     ended(books.run("backup"), "done")
     scene.purge()
     scene.send(4)
-    assert "restore_options.allow_data_loss" in ended(books.run("restore", **MERGE), "refused")["sentence"]
+    assert "restore_allow_data_loss" in ended(books.run("restore", **MERGE), "refused")["sentence"]
     options = {"restore_options": {"allow_data_loss": True, "redeliver": True}}
     assert "restore_on_conflict to merge" in ended(books.run("restore", **options), "refused")["sentence"]
     report = ended(books.run("restore", **MERGE, **options), "done")

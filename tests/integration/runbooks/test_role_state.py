@@ -42,7 +42,7 @@ def test_accounts_become_as_declared(make_server: MakeServer, tmp_path: Path) ->
         "APP > consumer ORDERS > billing",
     ]
     assert re.search(r"storage cannot .*'file'.*'memory'", planned.report["warnings"][0])
-    assert '{"state_confirm": ["APP"]}' in planned.report["next"][0]
+    assert planned.report["next"][0].endswith("-e state_confirm=APP")
     assert oracle.stream_names(server) == ["TEST"]
 
     done = runbooks.run(

@@ -42,7 +42,9 @@ def is_asked(name: str, option: dict[str, Any]) -> bool:
     inventory = isinstance(option.get("default"), str) and "{{" in option["default"]
     structured = option.get("type") == "dict" or (option.get("type") == "list" and option.get("elements") != "str")
     secret = option.get("no_log", False) or name.endswith(("_key", "_password", "_token", "_seed"))
-    return name in _STILL_ASKED or not (inventory or structured or secret)
+    # The module options that a restore passes on would triple the length of its survey.
+    passed_on = "default" not in option and not option.get("required")
+    return name in _STILL_ASKED or not (inventory or structured or secret or passed_on)
 
 
 def survey(role: str, root: Path = checkout.ROOT) -> list[Question]:

@@ -122,8 +122,8 @@ def test_an_empty_recipient_does_not_turn_encryption_off():
 @pytest.mark.parametrize("verb", VERBS)
 def test_every_duration_of_a_role_takes_a_unit(verb):
     options = role(verb)
-    durations = {name for name, one in options.items() if re.search(r"[Ss]econds", str(one["description"]))}
-    assert {name for name in options if unit_of(name, options[name])} == durations
+    durations = {name for name, one in options.items() if re.search(r"\b[Ss]econds", str(one["description"]))}
+    assert {name for name in options if unit_of(name.removeprefix(f"{verb}_"), options[name])} == durations
     # Ansible checks the type before the role can read the unit.
     assert all(options[name]["type"] == "raw" for name in durations)
     assert set(own_variables(verb, dict.fromkeys(durations, "26h"), options).values()) <= {93600.0}
@@ -229,10 +229,11 @@ GUESSES = {
         "backup_compression backup_tags backup_limit_upload jetstream_max_memory jetstream_enabled": "",
     },
     "restore": {
-        "restore_target_time restore_until": "restore_before",
+        "restore_target_time": "restore_before",
         "restore_snapshot": "restore_set",
         "restore_overwrite": "restore_on_conflict",
-        "restore_replicas": "restore_options.replicas",
+        "restore_num_replicas": "restore_replicas",
+        "restore_last_seq": "restore_until",
         "jetstream_creds_dir jetstream_credential_dir": "jetstream_credentials_dir",
         "jetstream_exclude_accounts jetstream_ignored_accounts": "jetstream_ignore_accounts",
         "jetstream_services": "jetstream_service",

@@ -106,7 +106,7 @@ def test_a_restore_does_not_confirm_a_later_loss_that_overwrites_hide():
 def test_newer_messages_are_kept_where_that_is_possible(live: State, how: str) -> None:
     (found,) = find_losses([live], [BACKUP], [])
     assert found.on_conflict == how
-    assert f"-e restore_on_conflict={how} " in found.remedy
+    assert f"-e restore_on_conflict={how}." in found.remedy
 
 
 def test_a_missing_stream() -> None:

@@ -23,7 +23,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.wording
 from unit.mentions import Mentions
 from unit.report.test_membership import cluster, evacuate, lose
 
-RESCUE = """ansible-playbook natsops.jetstream.quorum_loss -e '{"quorum_loss_dead": ["n2", "n3"]}'"""
+RESCUE = "ansible-playbook natsops.jetstream.quorum_loss -e quorum_loss_dead=n2,n3"
 LOST = cluster(("n2", "n3"), size=3)
 ALIVE = [{"name": "n1", "alive": True, "jetstream": True, "cluster": "C1"}]
 # What a module may say at the same time; none of it may be repeated.
@@ -178,7 +178,7 @@ def test_sentences_name_the_variables_of_the_runbook() -> None:
     assert in_runbook("node_loss", text).startswith("Set node_loss_placement, or")
     assert in_runbook("salvage", {"a": [text]})["a"][0].startswith("Set salvage_placement, or")
     assert in_runbook("quorum_loss", "or set accept_stale.") == "or set quorum_loss_accept_stale."
-    assert in_runbook("cluster_loss", "Set replicas to 1.") == "Set cluster_loss_options.replicas to 1."
+    assert in_runbook("cluster_loss", "Set replicas to 1.") == "Set cluster_loss_replicas to 1."
     # The runbooks have no variables for these options.
     assert "fenced" in FENCE
     assert [one for one in ("fenced", "frozen_timeout", "rerun") if one in in_runbook("node_loss", FENCE)] == ["rerun"]

@@ -108,8 +108,8 @@ NO_QUORUM["meta"] = {**NO_QUORUM["meta"], "has_quorum": False, "live_voters": 1}
 @pytest.mark.parametrize(
     ("found", "more", "words"),
     [
-        (stored(config={"num_replicas": 5}), {}, "APP > ORDERS.* 5 servers.* 3 .*cluster_loss_options.replicas"),
-        (stored(config={"placement": {"tags": ["az:1"]}}), {}, r"az:1.* 0\b.*cluster_loss_options.placement"),
+        (stored(config={"num_replicas": 5}), {}, "APP > ORDERS.* 5 servers.* 3 .*cluster_loss_replicas"),
+        (stored(config={"placement": {"tags": ["az:1"]}}), {}, r"az:1.* 0\b.*cluster_loss_placement"),
         (stored(bytes=2 << 30), {}, r"6\.0 GiB.*storage.* 3\.0 GiB"),
         (stored(config={"storage": "memory"}, bytes=4 << 20), {}, r"4\.0 MiB.*memory"),
         (stored(), {"cluster": NO_QUORUM}, "lost quorum"),
@@ -300,7 +300,7 @@ def test_a_backup_names_a_stream_that_vanished() -> None:
     assert report["sentence"] == Mentions("APP > ORDERS", "no longer exists")
     restore, given_up = report["next"]
     assert "-e restore_set=20261121T020000Z" in restore
-    assert '{"backup_given_up": ["APP > ORDERS"]}' in given_up
+    assert "-e 'backup_given_up=APP>ORDERS'" in given_up
     done.update(failed=True, error="critical_warning", msg="It counts as an error.")
     strict = make_report({**backup.conclude(facts), "started_at": "2026-11-22T10:00:00Z"})
     assert (strict["outcome"], strict["next"][1:]) == ("failed", [restore, given_up])
@@ -534,7 +534,7 @@ def test_a_replacement_names_its_safety_backup() -> None:
     own: dict[str, Any] = {"on_conflict": "replace", "safety_path": "/kept"}
     asked = play("restore", host, **own)
     assert asked["plan"][0]["effect"] == Mentions("deletes", "3 live messages", "/kept (9 B)")
-    assert '"restore_replace_confirm": ["APP > ORDERS"]' in asked["next"][0]
+    assert "-e 'restore_replace_confirm=APP>ORDERS'" in asked["next"][0]
     own["replace_confirm"] = ["APP > ORDERS"]
     assert play("restore", host, check=True, **own)["sentence"] == Mentions("Would", "1 stream")
     moment = {"exact": False, "from": "2026-11-22T01:00:00Z", "to": "2026-11-22T01:05:00Z"}
@@ -552,7 +552,7 @@ def test_a_merge_is_confirmed_only_where_jobs_may_come_again() -> None:
     queue = repository(would("would_merge", merge={**merge, "jobs_again": 5}))
     asked = play("restore", queue, on_conflict="merge")
     assert asked["outcome"] == "planned"
-    assert '"restore_replace_confirm": ["APP > ORDERS"]' in asked["next"][0]
+    assert "-e 'restore_replace_confirm=APP>ORDERS'" in asked["next"][0]
     done = {"changed": True, "streams": [would("merged", merge={**merge, "jobs_again": 5, "held_seconds": 0.31})]}
     report = play("restore", queue, {"restored": [done]}, on_conflict="merge", replace_confirm=["APP > ORDERS"])
     assert report["sentence"] == Mentions("5 acknowledged messages", "limits", "1 message", "0.3 s")
@@ -672,7 +672,7 @@ def test_the_tags_of_a_placement_count_as_they_do_for_a_server(tags: list[str], 
         cluster_loss.decide(looked(stored(config=config), cluster=picture(servers=servers)))
 
     decide(fitting)
-    with pytest.raises(InputError, match=rf" {fitting + 1} servers.* {fitting}\b.*cluster_loss_options.placement"):
+    with pytest.raises(InputError, match=rf" {fitting + 1} servers.* {fitting}\b.*cluster_loss_placement"):
         decide(fitting + 1)
 
 

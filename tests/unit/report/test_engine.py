@@ -55,12 +55,12 @@ def test_a_module_that_fails_is_a_refusal_with_its_sentence() -> None:
         ({}, []),
         (
             {"restore_streams": ("ORDRS", "ORDERS")},
-            ["""ansible-playbook natsops.jetstream.restore -e '{"restore_streams": ["ORDERS", "E*"]}'"""],
+            ["ansible-playbook natsops.jetstream.restore -e 'restore_streams=ORDERS,E*'"],
         ),
         ({"restore_account": ("AP", "APP")}, ["ansible-playbook natsops.jetstream.restore -e restore_account=APP"]),
         (
             {"restore_streams": (["ORDRS", "E*"], ["ORDERS"])},
-            ["""ansible-playbook natsops.jetstream.restore -e '{"restore_streams": ["ORDERS"]}'"""],
+            ["ansible-playbook natsops.jetstream.restore -e restore_streams=ORDERS"],
         ),
         # What was confirmed for a misspelt name has to be confirmed again.
         ({"restore_replace_confirm": ("APP > X", "APP > Y")}, []),

@@ -25,7 +25,7 @@ def test_a_diverged_replica_is_not_discarded(verb, code):
 
 def test_the_confirming_command_repeats_the_choice_to_delete():
     report = play("replace_disks", host_with(WHOLE), commands=COMMANDS, keep_store=False)
-    assert '"replace_disks_keep_store": false' in report["next"][0]
+    assert "-e replace_disks_keep_store=false" in report["next"][0]
 
 
 @pytest.mark.parametrize(

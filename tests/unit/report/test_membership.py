@@ -414,7 +414,7 @@ def test_several_names_are_checked(own: dict[str, Any], words: Mentions) -> None
 
 def test_a_misspelt_name_is_corrected_among_the_others() -> None:
     report = play("evacuate", Host(cluster_info=FIVE), server="n4,nn5")
-    assert report["next"] == [f"""{PLAYBOOK}evacuate -e '{{"evacuate_server": ["n4", "n5"]}}'"""]
+    assert report["next"] == [f"{PLAYBOOK}evacuate -e evacuate_server=n4,n5"]
 
 
 def test_an_empty_server_that_gets_copies_is_named() -> None:
@@ -559,7 +559,7 @@ def test_a_backup_that_was_not_restored_comes_with_its_command() -> None:
     behind = recovery("BUSY", "behind")
     behind["streams"][0].update(backup="/r/APP/20261121T020000Z/BUSY", on_conflict="merge")
     _replace, merge = play("node_loss", host, {**done, "recovered": {"results": [behind]}}, **GONE)["next"]
-    assert "-e restore_set=20261121T020000Z -e restore_on_conflict=merge" in merge
+    assert "-e restore_set=20261121T020000Z -e restore_streams=BUSY -e restore_on_conflict=merge" in merge
 
 
 @pytest.mark.parametrize(

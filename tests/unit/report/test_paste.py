@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import Call, complete
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import restoring
 
-from tools import checkout
+from tools import checkout, printed
 from tools.awx import content, surveys
 from tools.imports import MODULE_UTILS, package_of
 from unit.mentions import Mentions
@@ -70,8 +70,7 @@ def test_a_command_inside_a_sentence_is_completed() -> None:
     assert next_of(call, f"Run {lists}.") == [f"Run {line.partition(': ')[2].partition('   #')[0]}."]
     assert line.startswith("# If they are gone for good: ansible-playbook natsops.jetstream.quorum_loss -i a -e ")
     assert line.endswith("   # then wait")
-    value = shlex.split(line.partition(": ")[2], comments=True)[-1]
-    assert json.loads(value) == {"quorum_loss_dead": ["n2", "it's"]}
+    assert printed.variables(line) == {"quorum_loss_dead": ["n2", "it's"]}
 
 
 def test_a_name_is_not_a_template() -> None:
@@ -89,7 +88,7 @@ def test_a_name_is_not_a_template() -> None:
 
 @pytest.mark.parametrize("controller", [False, True])
 def test_a_runbook_confirms_only_its_own_plan(controller: bool) -> None:
-    given = {"restore_replace_confirm": ["APP > ONE"], "restore_options": {"replicas": 3, "accept_loss_of": ["TWO"]}}
+    given = {"restore_replace_confirm": ["APP > ONE"], "restore_replicas": 3, "restore_accept_loss_of": ["TWO"]}
     for verb, expected in (("restore", {"ONE", "TWO", "replicas"}), ("assess", {"replicas"})):
         (line,) = next_of(Call(verb, "site.yml", controller=controller), commands.run("restore", given))
         assert set(re.findall("ONE|TWO|replicas", line)) == expected
@@ -133,7 +132,7 @@ def test_no_option_with_no_log_is_printed() -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "value", "printed"),
+    ("name", "value", "shown"),
     [
         ("servers", "nats://u:s3/c@ret@n1,nats://n2,tls://s3cret@n3", "nats://HIDDEN@n1,nats://n2,tls://HIDDEN@n3"),
         ("servers", ["u:s3cret@n1:4222", "n2,s3cret@n3"], ["HIDDEN@n1:4222", "n2,HIDDEN@n3"]),
@@ -148,9 +147,9 @@ def test_no_option_with_no_log_is_printed() -> None:
         ("dest", "file:///mnt/a@b", "file:///mnt/a@b"),
     ],
 )
-def test_a_secret_is_known_by_its_name_or_its_form(name: str, value: Any, printed: Any) -> None:
+def test_a_secret_is_known_by_its_name_or_its_form(name: str, value: Any, shown: Any) -> None:
     call = Call("backup", "backup.yml", (), {"given": {name: value}})
-    assert json.loads(shlex.split(next_of(call, commands.run("backup", {}))[-1])[-1]) == {"given": {name: printed}}
+    assert json.loads(shlex.split(next_of(call, commands.run("backup", {}))[-1])[-1]) == {"given": {name: shown}}
 
 
 @pytest.mark.parametrize(
@@ -189,5 +188,5 @@ def test_only_questions_of_the_survey_are_named() -> None:
     )
     asked = set(re.findall(r"(?:with|;) ([A-Z][a-z ]+):", " ".join(lines)))
     assert {"Stream name", "On conflict"} <= asked <= {one.item["question_name"] for one in surveys.survey("restore")}
-    assert lines[0].endswith('; the inventory variable restore_options: {"replicas": 1}')
+    assert lines[0].endswith('; the inventory variable restore_replicas: "1"')
     assert lines[1].endswith('; the inventory variable restore_repository: "/r"')

@@ -5,10 +5,9 @@
 
 from __future__ import annotations
 
-import json
-import shlex
-
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import strays
+
+from tools import printed
 
 
 def orphan(server, stream):
@@ -23,8 +22,8 @@ def test_all_servers_are_salvaged_before_the_first_restore():
 
 
 def accepted_losses(orphans, saved_in):
-    restores = [shlex.split(one) for one in strays.steps(orphans, saved_in) if one.startswith("ansible-playbook")]
-    return [json.loads(one[-1])["restore_options"].get("accept_loss_of") for one in restores]
+    restores = [printed.variables(one) for one in strays.steps(orphans, saved_in) if one.startswith("ansible-playbook")]
+    return [one.get("restore_accept_loss_of") for one in restores]
 
 
 def test_a_restore_accepts_the_loss_of_replicas_that_are_salvaged_where_it_cannot_verify_them():

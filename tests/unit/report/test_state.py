@@ -54,7 +54,7 @@ def test_nothing_changes_without_a_confirmation() -> None:
     found = report([account("APP", "update"), account("B", "delete", "create")], [])
     assert (found["outcome"], found["changed"]) == ("planned", False)
     assert found["plan"][0]["effect"] == "max_age: 1d → 7d"
-    assert found["next"] == ["""ansible-playbook natsops.jetstream.state -e '{"state_confirm": ["APP", "B 1"]}'"""]
+    assert found["next"] == ["""ansible-playbook natsops.jetstream.state -e 'state_confirm="APP,B 1"'"""]
 
 
 @pytest.mark.parametrize(

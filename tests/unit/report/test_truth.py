@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import base64
 import json
-import shlex
 from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, given_up
 
+from tools import printed
 from unit.mentions import Mentions
 
 AGAIN = {"node_loss_server": "n3"}
@@ -41,7 +41,7 @@ def test_a_claim_fails_while_messages_are_missing(outcome: str) -> None:
     assert "natsops.jetstream.restore -e" in restore
     assert again == "ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n3"
     assert given_up == Mentions("# ", "accept", f"{again} -e ")
-    assert json.loads(shlex.split(given_up)[-1]) == {"node_loss_given_up": ["APP > S"]}
+    assert printed.variables(given_up) == {"node_loss_server": "n3", "node_loss_given_up": ["APP > S"]}
 
 
 def test_a_loss_that_outlasted_all_retries_is_a_loss() -> None:

@@ -400,6 +400,6 @@ def remedies(
                 "restore_stream_name": beside,
             }
             if not beside.startswith(BUCKETS):  # a bucket gets its subjects from its name
-                variables["restore_options"] = {"config": {"subjects": [beside]}}
+                variables["restore_config"] = {"subjects": [beside]}
             found.append(commands.run("restore", variables))
     return found

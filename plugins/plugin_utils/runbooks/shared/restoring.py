@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import glob
+import re
 import time
 import typing as t
 
@@ -46,7 +47,8 @@ if t.TYPE_CHECKING:
 
 # Options that jetstream_stream_restore does not have.
 _OF_ACCOUNTS = ("parallel", "stale")
-#: More options of jetstream_account_restore that a runbook passes on.
+#: More options of jetstream_account_restore that a runbook passes on. Each is the variable `<runbook>_<option>`, and a
+#: key of `<runbook>_options`. A test compares the argument_specs of both roles with this list and with the module.
 OPTIONS = (
     "config",
     "replicas",
@@ -76,6 +78,12 @@ OPTIONS = (
     "critical_warnings",
     "accept_warnings",
 )
+#: The runbooks with those variables, each with the ones that have a default. `<runbook>_options` overrides only these.
+WITH_DEFAULT = {
+    "restore": ("safety_backup", "safety_path", "critical_warnings", "accept_warnings"),
+    "cluster_loss": ("safety_path",),
+}
+_PLANNED = re.compile(r"(?P<account>.+)/(?P<set>[^/@]+)@(?P<finished_at>[^/@]+)", re.DOTALL)
 # The variables that select streams, with their defaults.
 _MEANING: Json = {
     "path": "",
@@ -88,7 +96,6 @@ _MEANING: Json = {
     "exclude": [],
     "stream_name": "",
     "on_conflict": "fail",
-    "options": {},
     "push_accounts": [],
 }
 #: What the plan of an AWX workflow passes on to the approved job.
@@ -102,7 +109,7 @@ CHANGED = (*_DONE, "would_create", "would_replace", "would_merge", "would_finish
 
 class RestoreVariables(ClusterVariables, total=False):
     set: str
-    planned_sets: Json
+    planned_sets: Json | list[str] | str
     stream_name: str
     on_conflict: str
     options: Json
@@ -198,7 +205,17 @@ def add_request(ask: Ask, own: RestoreVariables, facts: RestoreFacts) -> None:
         facts["stored"] = list(dict.fromkeys(one["path"].split("/")[-2] for one in sets))
     facts.update({"repository": own["repository"], "set": own["set"], "before": own["before"]})
     facts.update({"streams": own["streams"], "exclude": own["exclude"]})
-    facts.update({"on_conflict": own["on_conflict"], "options": own["options"]})
+    facts.update({"on_conflict": own["on_conflict"], "options": {**own["options"], **plain_options(own)}})
+
+
+def plain_options(own: t.Mapping[str, t.Any]) -> Json:
+    """The options that the user has set as variables without a default. An empty dictionary removes the placement."""
+    return {name: own[name] for name in without_default(own["verb"]) if own.get(name) not in (None, "", [])}
+
+
+def without_default(verb: str) -> list[str]:
+    """The OPTIONS that a runbook passes on only if they are set. No survey asks for them."""
+    return [one for one in OPTIONS if verb in WITH_DEFAULT and one not in WITH_DEFAULT[verb]]
 
 
 def add_stored(ask: Ask, own: RestoreVariables, facts: RestoreFacts) -> None:
@@ -280,9 +297,8 @@ def is_explicit(request: RestoreVariables | RestoreFacts) -> bool:
 
 def _choose(ask: Ask, own: RestoreVariables, account: str) -> tuple[RestoreVariables, Backups]:
     """The variables that select an account's backups, and those backups. An earlier plan fixes what is the latest."""
-    given: object = own.get("planned_sets") or {}
-    planned = given.get(account) if isinstance(given, dict) else given
-    if planned is None or is_explicit(own):
+    planned = None if is_explicit(own) else _given_sets(own).get(account)
+    if planned is None:
         return own, _stored(ask, own, account)
     if not (isinstance(planned, dict) and planned.get("set") and planned.get("finished_at")):
         raise InputError(f"{own['verb']}_planned_sets has no set and finished_at for {account}. Run a new plan.")
@@ -295,10 +311,28 @@ def _choose(ask: Ask, own: RestoreVariables, account: str) -> tuple[RestoreVaria
     return own, _stored(ask, own, account)
 
 
+def _given_sets(own: RestoreVariables) -> Json:
+    """`planned_sets` by account. A workflow passes it on like this, and a command as `planned_entries`."""
+    given = own.get("planned_sets") or {}
+    if isinstance(given, dict):
+        return given
+    found: Json = {}
+    for entry in map(str, given) if isinstance(given, list) else values.entries(str(given)):
+        if not (parts := _PLANNED.fullmatch(entry)):
+            raise InputError(f"{own['verb']}_planned_sets: {entry!r} is not ACCOUNT/SET@TIME. Run a new plan.")
+        found[parts["account"]] = {"set": parts["set"], "finished_at": parts["finished_at"]}
+    return found
+
+
+def planned_entries(planned: t.Mapping[str, Json]) -> list[str]:
+    """`planned_sets` for a command."""
+    return [f"{account}/{one['set']}@{one['finished_at']}" for account, one in planned.items()]
+
+
 def _planned_sets(own: RestoreVariables, infos: t.Mapping[str, Backups]) -> Json:
     """The value of `planned_sets` with which a later run restores the same backups."""
     return {
-        account: (own.get("planned_sets") or {}).get(account) or {"set": name, "finished_at": time_text(_finished(one))}
+        account: _given_sets(own).get(account) or {"set": name, "finished_at": time_text(_finished(one))}
         for account, info in infos.items()
         if (name := set_of(info))
         for one in info["sets"]
@@ -410,10 +444,13 @@ def _explain_conflicts(runs: t.Sequence[RestoreRun], previews: t.Sequence[Restor
                 )
 
 
-def chosen_variables(facts: t.Mapping[str, object], verb: str) -> Json:
+def chosen_variables(facts: t.Mapping[str, t.Any], verb: str) -> Json:
     """The variables that say what to restore. The next run needs them too."""
-    names = [one for one in _MEANING if facts.get(one) and facts[one] != _MEANING[one]]
-    return {f"{verb}_{one}": facts[one] for one in names}
+    chosen = {one: facts[one] for one in _MEANING if facts.get(one) and facts[one] != _MEANING[one]}
+    if "planned_sets" in chosen:
+        chosen["planned_sets"] = planned_entries(chosen["planned_sets"])
+    chosen.update({name: value for name, value in (facts.get("options") or {}).items() if name in OPTIONS})
+    return {f"{verb}_{name}": value for name, value in chosen.items()}
 
 
 def check_options(options: Json, name: str) -> None:

@@ -103,13 +103,14 @@ def _of_server(
 
 
 def _restore(path: str, own: t.Sequence[StrayCopy], elsewhere: t.Sequence[str]) -> str:
-    accepted = {"accept_loss_of": elsewhere} if elsewhere else {}
+    accepted = {"restore_accept_loss_of": elsewhere} if elsewhere else {}
     variables = {
         "restore_repository": path,
         "restore_account": own[0]["account_id"],
         "restore_streams": sorted(glob.escape(one["stream"]) for one in own),
         "restore_on_conflict": "replace",
         # What jetstream_salvage saves has one replica.
-        "restore_options": {"replicas": own[0]["num_replicas"], **accepted},
+        "restore_replicas": own[0]["num_replicas"],
+        **accepted,
     }
     return commands.run("restore", variables)
