@@ -81,6 +81,17 @@ options:
         both jobs can run concurrently.
     type: str
     default: archive
+notes:
+  - If the object store denies access, the module reads its credentials files again, so you can renew them during a
+    run. After a minute of denials, it fails. If the store is only unreachable, the module keeps waiting.
+  - In an object store, each interval is a backup set that you can restore or pin by its name. Listings and retention
+    count up to a day of consecutive intervals as one set, which has the name of the last interval.
+  - With O(lock_days), each interval is locked as it is stored. Older locks are extended after a tenth of
+    O(lock_days), or after 12 hours if that is sooner.
+  - Some object stores, such as rclone and Backblaze B2, lack conditional writes. Each interval costs six more
+    requests there.
+  - In an object store, the next backup rewrites a damaged marker or journal head, and nothing is lost. If the newest
+    interval is lost, the next backup is a full one for each stream that has deletions or a new configuration.
 extends_documentation_fragment:
   - natsops.jetstream.accelerators
   - natsops.jetstream.streams

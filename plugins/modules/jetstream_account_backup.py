@@ -113,6 +113,12 @@ options:
     version_added: 1.1.0
   take_over:
     version_added: 1.1.0
+notes:
+  - A backup to an encrypted object store needs a private key to read the previous manifests. A key from
+    O(metadata_recipients) is enough. Without a key, you can accept the loss of all streams with V(*) in O(given_up).
+    Every run then transfers all data, and retention does not protect the last backup of a lost stream.
+  - If another run is adding a backup set to the same object store, the module waits up to 15 minutes for it. After a
+    killed run, the next one waits up to two minutes.
 extends_documentation_fragment:
   - natsops.jetstream.accelerators
   - natsops.jetstream.streams

@@ -100,6 +100,22 @@ options:
     type: list
     elements: str
     default: []
+notes:
+  - The module refuses a NATS object store bucket that is in memory, that has limits which delete objects, or that is
+    in the account being backed up. It cannot detect a bucket in another account of the same cluster, which would be
+    lost with that cluster.
+  - If a directory destination has lost all its earlier copies, the module assumes that its disk is not mounted, and
+    fails. After you replace the disk, set O(resend=true) for one run.
+  - If the store denies access, the module reads its credentials files again. You can therefore renew them during a
+    run.
+  - Pins are copied without their reasons. Merge logs are joined with those that the destination already has.
+  - A verification or drill result is copied only for a backup that has no result at the destination. A result that
+    reports damaged files is not copied, because it applies only to the local files.
+  - By default, the module copies the results of the sets since its last run, and those of the newest 500 backups.
+    With O(sets=all), it copies all results.
+  - If a pin, result or merge log is damaged or inaccessible, the module still copies the backups, and warns with
+    C(repository_not_written).
+  - With O(shard_hosts), each host copies its own pins, results and merge logs.
 extends_documentation_fragment:
   - natsops.jetstream.attributes.full
   - natsops.jetstream.copies

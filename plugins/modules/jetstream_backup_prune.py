@@ -86,6 +86,12 @@ options:
     type: str
     aliases: [recovery_window]
     version_added: 1.3.0
+notes:
+  - In an object store, the data that a killed run uploaded is deleted after seven days.
+  - While a stream's backups are suspect because of corruption on the server, the last backup that has each corrupt
+    message is retained. A backup without a full verification may lack the message too, so earlier backups are
+    retained as well, back to one that passed a full verification. Verify them to find the backup that has the
+    message.
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.attributes.full

@@ -49,6 +49,11 @@ options:
     description: Number of files to encrypt concurrently.
     type: int
     default: 4
+notes:
+  - The repository's records, its safety backups and its saved cluster state are re-encrypted too.
+  - A damaged backup set keeps its old keys, and the task fails.
+  - The re-encrypted objects have no S3 Object Lock. The next copy with C(lock_days) locks only those of the newest
+    set.
 extends_documentation_fragment:
   - natsops.jetstream.attributes.full
   - natsops.jetstream.identity
