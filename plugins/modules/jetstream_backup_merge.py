@@ -51,6 +51,9 @@ options:
     type: str
     choices: [auto, V1, V2]
     default: auto
+notes:
+  - The module can copy a snapshot from nats-server 2.15 without noticing that the server left out a corrupt message.
+    A full verification or a restore of the result names that message.
 extends_documentation_fragment:
   - natsops.jetstream.accelerators
   - natsops.jetstream.streams

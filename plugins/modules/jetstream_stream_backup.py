@@ -33,6 +33,24 @@ options:
         remote repository. These backups are not part of any backup set.
     type: path
     required: true
+notes:
+  - A server does not report a message that is corrupt on its disk. Version 2.15 omits the message from the snapshot,
+    and older versions include the unreadable record. If the module notices this, it marks the backup as suspect and
+    warns with C(backup_suspect). The next three notes list the kinds of suspicion.
+  - C(missing) means that the snapshot lacks a message which the stream still had afterwards. With O(verify=quick),
+    the module notices this in a small stream, or if the lost messages total more than about 5 bytes for each message
+    in the stream. With O(verify=full), it asks the server about the missing messages, unless the stream has more than
+    100,000 deleted sequences. A later full verification, drill or restore notices it too, unless the stream removed
+    messages during the snapshot.
+  - C(damaged) means that a message in a snapshot from a server before 2.15 has a wrong checksum. With
+    O(verify=quick), the module notices this in a stream of up to 256 KiB. A full verification or a drill notices it
+    in larger streams.
+  - C(lost) means that the server itself reports lost messages in a stream with one replica. C(sequences) means that
+    the stream's sequence numbers have reached 2^62, from where servers use them as markers.
+  - If a stream is corrupted but does not change, the module reports it as unchanged and keeps its intact backup.
+  - If the server rebuilds the stream's index, it drops the rest of a damaged block. Once the server no longer counts
+    the corrupt messages, account backups warn with C(stream_went_back) until you restore those messages or accept
+    their loss.
 extends_documentation_fragment:
   - natsops.jetstream.accelerators
   - natsops.jetstream.progress
