@@ -49,6 +49,24 @@ options:
       - If not set, the environment variable E(NATSOPS_SAFETY_PATH) is used. If neither is set, the default is the same
         as in M(natsops.jetstream.jetstream_stream_restore).
     type: path
+notes:
+  - A fenced stream has no sources, and its only subject is one that no client uses. If it has message schedules or
+    delete markers, it also gets C(max_msg_size=1). Its consumers are paused until the year 7970 or later, except on
+    nats-server 2.10.
+  - The origin's deletions are applied to the mirror without secure erase. A sync records at most 10,000 ranges of
+    deleted messages per stream. If the origin is unreachable and had more, the remaining messages stay, and the
+    module warns.
+  - If the deletions would remove at least half of a mirror's messages, and at least 100, the module backs up the
+    mirror first.
+  - If a consumer with the deliver policy C(last_per_subject) had not yet received all its initial messages, it also
+    receives older messages of those subjects after the promotion.
+  - If a limit of the origin would delete messages from the promoted stream, the stream keeps a higher limit, and the
+    module warns. Lower it when the consumers have caught up.
+  - If a work queue is the source of another promoted stream, that stream needs about two seconds to connect to it. It
+    never receives a message that a worker acknowledges in that time. To prevent this, start the workers after the
+    run.
+  - If a bucket has a source, and the position in that source is unknown, the bucket could copy old values over newer
+    ones. It therefore skips the source's next values for keys that were written in the bucket since.
 extends_documentation_fragment:
   - natsops.jetstream.site
   - natsops.jetstream.progress

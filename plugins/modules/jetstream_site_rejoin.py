@@ -27,6 +27,9 @@ options:
       - Messages sourced from other streams are skipped, because their sources deliver them again.
       - After an interrupted run, the next run may publish duplicates.
     type: str
+notes:
+  - An old stream is deleted only if the mirror that replaces it fits the quotas and the free space of the recovered
+    site.
 extends_documentation_fragment:
   - natsops.jetstream.site
   - natsops.jetstream.site.demotion

@@ -26,6 +26,13 @@ options:
     description: Maximum time to block publishers while the mirrors catch up, in seconds.
     type: float
     default: 60.0
+notes:
+  - The notes of M(natsops.jetstream.jetstream_site_failover) on fenced and promoted streams also apply to a
+    switchover.
+  - If a switchover fails and lifts the fence, a scheduled message that became due meanwhile is not published until
+    the server restarts or the stream's leader changes.
+  - Each old stream is replaced by a mirror, which must fit the quotas and the free space of the old site. The module
+    checks that before it fences any stream.
 extends_documentation_fragment:
   - natsops.jetstream.site
   - natsops.jetstream.site.demotion
