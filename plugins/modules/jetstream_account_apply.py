@@ -78,6 +78,12 @@ options:
     type: float
     default: 600.0
     version_added: 1.1.0
+notes:
+  - One run cannot swap subjects between two streams, or between two consumers of a work queue. Their subjects must
+    not overlap even temporarily, so use two runs.
+  - A consumer cannot be recreated on a sealed stream that has C(allow_msg_schedules) or C(subject_delete_marker_ttl).
+  - Before nats-server 2.14, the consumers of a work queue cannot be changed while another stream in the account
+    mirrors or sources it.
 extends_documentation_fragment:
   - natsops.jetstream.declared
   - natsops.jetstream.progress

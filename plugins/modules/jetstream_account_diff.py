@@ -32,6 +32,15 @@ options:
     elements: str
     choices: [missing, extra, drifted]
     default: []
+notes:
+  - A default that a server or account limit has lowered is not drift. This affects C(max_ack_pending), C(max_batch)
+    and C(duplicate_window). With O(backup), no server can be asked for its limits, so these values are reported.
+  - A value that the server overrides is not drift. This affects C(ack_wait) of a consumer with C(backoff), and
+    C(max_age) and C(allow_rollup_hdrs) of a sealed stream.
+  - A consumer's pause that has expired is not drift. Neither is a consumer's C(deliver_policy) or a source's
+    C(opt_start_seq) that a restore or a site promotion has set.
+  - The module ignores metadata keys that start with C(_nats.) or C(natsops.), the consumers that servers create for
+    mirrors and sources, and this collection's own buckets.
 extends_documentation_fragment:
   - natsops.jetstream.result
   - natsops.jetstream.declared

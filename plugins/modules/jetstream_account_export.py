@@ -39,6 +39,9 @@ options:
     default: account
   streams:
     description: Names or glob patterns of the streams to export. A stream listed by its exact name must exist.
+notes:
+  - A restore or a site promotion can set C(opt_start_seq) on a stream's source, and the export includes it. Remove it
+    before you apply the file to a new account, or that source skips the earlier messages.
 extends_documentation_fragment:
   - natsops.jetstream.streams
   - natsops.jetstream.result

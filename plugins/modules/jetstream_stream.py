@@ -232,6 +232,14 @@ options:
       - Also use this option for fields of newer servers that have no module option.
       - Use JetStream API field names and units. Durations are in nanoseconds.
     type: dict
+notes:
+  - In O(config), a duration without a unit is in nanoseconds. In other options it is in seconds, except as the next
+    two notes describe. The same rules apply to consumers and buckets. Add a unit to avoid any doubt.
+  - A number above 9,223,372,036 is read as nanoseconds. So is a multiple of 1,000,000 among options that were pasted
+    from the JSON output of the C(nats) CLI.
+  - Any other multiple of 1,000,000 from 100,000,000 upwards is also read as nanoseconds. The exceptions are
+    O(max_age), C(inactive_threshold) and TTLs, where too short a time would delete data. There, the number is read as
+    seconds, with a warning.
 extends_documentation_fragment:
   - natsops.jetstream.desired
   - natsops.jetstream.progress
