@@ -85,6 +85,11 @@ options:
       - Directory for temporary files. Defaults to the system temporary directory.
       - Backups downloaded from an object store are staged unencrypted in this directory.
     type: path
+notes:
+  - Payload filters take a time that is linear in the size of the payload. They read each byte that is not valid UTF-8
+    as the character U+FFFD.
+  - Write Unicode classes with their short names, such as C(\p{Lu}) or C(\p{Greek}). C(\pC) is not supported. Letters
+    from the newest Unicode version can be unknown to your Python or C(google-re2).
 extends_documentation_fragment:
   - natsops.jetstream.filters
   - natsops.jetstream.accelerators
