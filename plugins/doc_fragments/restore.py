@@ -40,12 +40,35 @@ options:
     type: bool
     default: false
     version_added: 1.1.0
+  reset_consumers:
+    description:
+      - Return these durable consumers to their positions in the backup, instead of restoring the stream. The stream must
+        exist, and keeps its messages and its configuration. Messages that are newer than the backup are no conflict.
+      - Each entry is a name or a glob, or V(STREAM > CONSUMER) to select the consumers of certain streams. An entry that
+        matches no consumer in the backup is an error. The consumers of mirrors and sourcing streams never match.
+      - A consumer moves forwards or backwards, and keeps its configuration. A missing one is created as in the backup.
+        RV(ignore:consumers_reset) reports the skipped and redelivered messages, including in check mode.
+      - The consumer then receives all messages after its first unacknowledged one in the backup, including those that
+        it had acknowledged out of order. A work queue or interest stream cannot redeliver messages that it has deleted.
+      - Stop the workers first. Otherwise the counts are outdated, and a second run moves the consumer back again.
+      - Before nats-server 2.14, or if its deliver policy does not allow the position, the consumer is recreated with
+        the deliver policy C(by_start_sequence), with a warning. On a work queue before 2.14, it starts at the first
+        message instead.
+      - The module fails with V(other_stream) if the stream was recreated, renumbered by a merge, or rolled back below
+        the position. It rejects options that change the stream or select messages. O(until) can be a time, to select
+        the positions of an incremental backup.
+    type: list
+    elements: str
+    default: []
+    version_added: 1.4.0
   allow_data_loss:
     description:
       - With O(on_conflict=merge), whether to proceed when the merged messages would exceed the stream's limits. The
         oldest messages in the backup are then omitted. With V(false), the module fails and reports how many do not
         fit.
       - This also allows merging a stream that mirrors or sources a work queue or interest stream.
+      - With O(reset_consumers), whether to proceed when a work queue or interest stream would delete messages because
+        the consumers pass them. No safety backup is taken.
     type: bool
     default: false
     version_added: 1.1.0

@@ -155,8 +155,9 @@ streams:
       type: str
     status:
       description:
-        - V(created), V(replaced), V(merged), V(finished), V(unchanged), V(skipped) or V(failed).
-        - Check mode reports changes as V(would_create), V(would_replace), V(would_merge) or V(would_finish).
+        - V(created), V(replaced), V(merged), V(finished), V(reset), V(unchanged), V(skipped) or V(failed).
+        - Check mode reports changes as V(would_create), V(would_replace), V(would_merge), V(would_finish) or
+          V(would_reset).
         - V(finished) means that the stream already existed, and the module finished restoring its consumers or
           configuration.
       type: str
@@ -202,6 +203,13 @@ streams:
       description: Consumers that were missing from the snapshot and were recreated from the manifest.
       type: list
       elements: str
+    consumers_reset:
+      description: The selected consumers, with their positions and counts. See
+        M(natsops.jetstream.jetstream_stream_restore).
+      type: list
+      elements: dict
+      returned: with O(reset_consumers), which leaves out the streams without a selected consumer
+      version_added: 1.4.0
     recovery_point:
       description:
         - The time that a point-in-time restore reached (RFC 3339, server time).
@@ -275,7 +283,7 @@ summary:
   description:
     - Stream counts by status, with the keys C(created), C(replaced), C(finished), C(unchanged), C(skipped) and
       C(failed).
-    - With O(on_conflict=merge), it also contains C(merged).
+    - With O(on_conflict=merge), it also contains C(merged). With O(reset_consumers), it also contains C(reset).
   type: dict
   returned: success, or when individual streams failed
 set:

@@ -107,6 +107,11 @@ EXAMPLES = r"""
     path: /var/backups/nats/APP/ORDERS
     on_conflict: merge
 
+- name: Return a consumer to its backed-up position, and leave the messages alone
+  natsops.jetstream.jetstream_stream_restore:
+    path: /var/backups/nats/APP/ORDERS
+    reset_consumers: [billing]
+
 - name: Restore ORDERS under a new name for inspection
   natsops.jetstream.jetstream_stream_restore:
     path: /var/backups/nats/APP/ORDERS
@@ -123,8 +128,9 @@ stream:
   returned: success
 status:
   description:
-    - V(created), V(replaced), V(merged), V(finished), V(unchanged) or V(skipped).
-    - Check mode reports changes as V(would_create), V(would_replace), V(would_merge) or V(would_finish).
+    - V(created), V(replaced), V(merged), V(finished), V(reset), V(unchanged) or V(skipped).
+    - Check mode reports changes as V(would_create), V(would_replace), V(would_merge), V(would_finish) or
+      V(would_reset).
     - V(finished) means that the stream already existed, and the module finished restoring its consumers or
       configuration. A merge also reports it when it records that a suspected loss has left nothing to restore.
   type: str
@@ -173,6 +179,42 @@ consumers_created:
   type: list
   elements: str
   returned: success
+consumers_reset:
+  description: The consumers that O(reset_consumers) selects, or the prediction in check mode.
+  type: list
+  elements: dict
+  returned: with O(reset_consumers), also with the error V(would_lose_messages)
+  version_added: 1.4.0
+  contains:
+    consumer:
+      description: Name of the consumer.
+      type: str
+    action:
+      description:
+        - V(move), V(create), V(recreate) or V(none).
+        - V(none) means that a reset would not change which messages the consumer receives.
+      type: str
+    old_position:
+      description: Stream sequence up to which the consumer needed no message. Null if it was missing.
+      type: int
+    new_position:
+      description: The same after the reset.
+      type: int
+    skipped:
+      description: Number of messages that the consumer no longer receives. For a missing one, all up to its position.
+      type: int
+    redelivered:
+      description: Number of messages that the consumer had been sent, and receives again.
+      type: int
+    dropped:
+      description: Number of messages that a work queue or interest stream deletes as a result.
+      type: int
+    exact:
+      description:
+        - If V(false), the numbers are upper bounds.
+        - That can happen if the new position lies among out-of-order acknowledgements, or if counting would take more
+          than 50,000 requests (2,000 for C(dropped)).
+      type: bool
 recovery_point:
   description:
     - The time that the restore reached (RFC 3339, server time).

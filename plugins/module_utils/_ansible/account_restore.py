@@ -43,7 +43,13 @@ ACCOUNT_RESTORE = ArgumentSpec(
         **RESTORE,
     }
 )
-_DONE = {"would_create": "created", "would_replace": "replaced", "would_merge": "merged", "would_finish": "finished"}
+_DONE = {
+    "would_create": "created",
+    "would_replace": "replaced",
+    "would_merge": "merged",
+    "would_finish": "finished",
+    "would_reset": "reset",
+}
 
 
 async def account_restore(context: Context) -> Outcome:
@@ -106,6 +112,7 @@ async def _restore_account(
         "replaced",
         *(("merged",) if params["on_conflict"] == "merge" or "merged" in statuses else ()),
         "finished",
+        *(("reset",) if params["reset_consumers"] else ()),
         "unchanged",
         "skipped",
         "failed",

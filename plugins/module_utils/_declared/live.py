@@ -15,7 +15,7 @@ from .._nats.listing import with_consumers
 from .._nats.metadata import SETTLING, has_note
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._nats.unfinished import with_own_subjects
-from .apply.consumer_record import is_bridge, record_of
+from .._restore.live.consumer_record import is_bridge, record_of
 from .apply.model import ApplyError
 from .apply.stream_checks import require_whole
 from .export import FoundStream, is_declared

@@ -59,9 +59,10 @@ class SkipCause(enum.Enum):
 class RestoreResult:
     """What became of one stream.
 
-    `status`: `created`, `replaced`, `merged`, `finished`, `unchanged`, `skipped`, `failed`; in check mode
-    `would_create`, `would_replace`, `would_merge`, `would_finish`. `before` and `after` are configurations, for the
-    diff. `state` is that of the stream, `backup_state` that in the backup. `ends_at`: the last sequence of what
+    `status`: `created`, `replaced`, `merged`, `finished`, `reset`, `unchanged`, `skipped`, `failed`; in check mode
+    `would_create`, `would_replace`, `would_merge`, `would_finish`, `would_reset`.
+    `before` and `after` are configurations, for the diff.
+    `state` is that of the stream, `backup_state` that in the backup. `ends_at`: the last sequence of what
     was, or would be, restored. `merge`: what a merge does, as modules return it.
     """
 
@@ -89,6 +90,8 @@ class RestoreResult:
     ends_at: int | None = None
     cause: SkipCause | None = None
     merge: Json | None = None
+    #: The consumers that `reset_consumers` selects, as modules return them.
+    consumers_reset: tuple[Json, ...] = ()
     #: The time that a point-in-time restore has reached.
     recovery_point: str = ""
     #: The fields about expired messages, as modules return them.
@@ -97,7 +100,7 @@ class RestoreResult:
     @property
     def changed(self) -> bool:
         """Whether the stream was, or in check mode would be, created or changed."""
-        return self.status.startswith("would_") or self.status in ("created", "replaced", "merged", "finished")
+        return self.status.startswith("would_") or self.status in ("created", "replaced", "merged", "finished", "reset")
 
 
 def failed(stream: str, path: str, failure: Exception) -> StreamResult:
@@ -199,11 +202,13 @@ def restore_json(result: RestoreResult) -> Json:
         answer["relaxed"] = list(result.relaxed)
     if result.merge is not None:
         answer["merge"] = result.merge
+    if result.consumers_reset:
+        answer["consumers_reset"] = list(result.consumers_reset)
     if result.selected is not None:
         answer["selected"] = result.selected
     answer.update(_warnings_json(result.warnings))
     values = getattr(result.failure, "values", {}) or {}
-    kept = ("differences", "now", "lost", "safety_backup", "put_back_warnings", "merge")
+    kept = ("differences", "now", "lost", "safety_backup", "put_back_warnings", "merge", "consumers_reset")
     answer.update({key: values[key] for key in kept if values.get(key)})
     answer.update(failure_json(result.failure))
     return answer

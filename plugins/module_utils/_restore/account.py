@@ -49,6 +49,7 @@ from .plan import look_at_target
 from .preflight.capacity import all_fit
 from .preflight.orphans import orphans_at_risk
 from .recovery_point import ends_before, with_recovery_point
+from .reset.selection import may_select, resettable, select_consumers
 from .selective import why_rewrite
 from .stream import restore_stream
 
@@ -73,6 +74,7 @@ class AccountRestore:
         #: What streams and exclude choose among the backups, once `run` has looked.
         self.selector = Selector((), options.streams, options.exclude)
         self._sizes: dict[str, int] = {}
+        self._consumers: dict[str, tuple[str, ...]] = {}
         self._seen: dict[str, t.AbstractSet[str]] = {}
         self._ahead = asyncio.Semaphore(1 if options.on_error == "stop" else _AHEAD)
 
@@ -84,6 +86,9 @@ class AccountRestore:
         found = await in_thread(lambda _stop: find_members(self._path, self._options, self._downloads))
         members, results, self.behind = found.members, found.results, dict(found.behind)
         self.selector = found.selector
+        resets = bool(self._options.stream.reset_consumers)
+        if resets:
+            members = await self._with_selected_consumers(members)
         target = await with_hubs(self._session.js, await look_at_target(self._session.js))
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
@@ -91,17 +96,38 @@ class AccountRestore:
         discarded = {one.name for one in members if self._options.of(one.name, increments=False).discards}
         target = dataclasses.replace(target, orphans=await orphans_at_risk(self._options.stream, self._path, discarded))
         # Its trial stream could destroy an orphaned replica.
-        if len(members) > 1 and all(one.expendable for one in target.orphans):
+        if len(members) > 1 and not resets and all(one.expendable for one in target.orphans):
             target = dataclasses.replace(target, spare_space=await self._all_fit(members, target))
         if target.spare_space is False:
             self._ahead = asyncio.Semaphore(1)
         self._sizes = {one.name: self._downloads.sizes.get(one.path) or bytes_in(one.path) for one in members}
         meter.plan(list(self._sizes.values()))
-        done = list((await self._in_order(members, target)).values())
-        results += await conclude(self._session, target, done, self._options.stream.settle_timeout, check=self._check)
-        if self._options.stream.origins and not self._check:
-            results = await self._settle(results)
+        if resets:
+            slots = asyncio.Semaphore(self._parallel())
+            results += await asyncio.gather(*(self._one(member, target, slots) for member in members))
+        else:
+            done, timeout = list((await self._in_order(members, target)).values()), self._options.stream.settle_timeout
+            results += await conclude(self._session, target, done, timeout, check=self._check)
+            if self._options.stream.origins and not self._check:
+                results = await self._settle(results)
         return sorted(map(self._with_age, results), key=lambda result: result.stream)
+
+    async def _with_selected_consumers(self, members: t.Sequence[Member]) -> list[Member]:
+        """The streams that `reset_consumers` applies to. Raises OptionsError, before any of them is changed."""
+        from .reset.run import opened  # noqa: PLC0415  few restores need it, and it loads slowly
+
+        entries, names = self._options.stream.reset_consumers, {}
+        for member in (one for one in members if may_select(entries, one.name)):
+            backup = await asyncio.to_thread(inspect, member.path, "none", address=self._address(member.path))
+            selection = self._options.of(member.name, increments=chained(backup)).selection
+            if backup.manifest and selection.everything:
+                names[member.name] = resettable(backup.consumers)
+                continue
+            # A manifest has only the newest consumers.
+            async with self._downloads.fetched(member.path), opened(await self._inspect(member), selection) as stored:
+                names[member.name] = resettable(stored.consumers)
+        self._consumers = select_consumers(entries, names)
+        return [one for one in members if one.name in self._consumers]
 
     async def _all_fit(self, members: t.Sequence[Member], target: Target) -> bool | None:
         """Whether the streams that the run may restore fit all at once."""
@@ -199,6 +225,7 @@ class AccountRestore:
                 await stack.enter_async_context(self._downloads.fetched(member.path, self._parallel()))
             backup = backup or await self._inspect(member)
             options = self._options.of(member.name, increments=chained(backup))
+            options = dataclasses.replace(options, reset_consumers=self._consumers.get(member.name, ()))
             if self._options.until_ns is None and (behind := ends_before(backup, options.selection.until_ns)):
                 self.behind.setdefault(member.name, behind)
             return await restore_stream(self._session, backup, options, check=self._check, slot=slots, target=target)

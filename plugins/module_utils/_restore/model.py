@@ -39,7 +39,7 @@ class RestoreOptions:
     `origins`: wait for the replicas and origins of the restored stream. `safety_backup`: back up a live stream below
     `safety_path` before it is replaced. `preflight`: check first whether the restore is possible. When nothing can be
     lost any more, it is simply tried. `strays`: what the system account sees of the copies. `edit`: makes
-    the snapshot that is written for the server from that of the backup. `redeliver`, `allow_data_loss`: of a merge.
+    the snapshot that is written for the server from that of the backup. `redeliver`: of a merge.
     """
 
     stream: str = ""
@@ -70,6 +70,8 @@ class RestoreOptions:
     redefine: t.Callable[[Backup], Backup] | None = None
     redeliver: bool = False
     allow_data_loss: bool = False
+    #: Only return these consumers to their backed-up positions. See `reset/selection.py`.
+    reset_consumers: tuple[str, ...] = ()
     #: The format in which the snapshot is written again, because it does not fit the limits as it is.
     rewrite_as: str = ""
     #: The creation time in a V1 snapshot that is written for the sake of sourcing streams.

@@ -66,6 +66,10 @@ async def restore_stream(
     async with contextlib.AsyncExitStack() as files:
         files.callback(directory.release)
         refuse_unloadable(job)
+        if options.reset_consumers:
+            from .reset.run import reset_consumers  # noqa: PLC0415  few restores need it, and it loads slowly
+
+            return await reset_consumers(session, job)
         job = dataclasses.replace(job, backup=await interrupted_backup(job, files) or backup)
         await _protect_orphans(session, job)
         result = await _after_unfinished_merges(session, job)

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply import consumer, consumer_checks
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.consumer import apply_consumer
-from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.consumer_record import remove_consumer
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.model import ApplyError, Rules
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
@@ -19,6 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import unsupported_consumer_fields
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.live.consumers import remove_consumer
 
 from integration.state.consumer_kit import make, plan, rests
 from integration.state.reader import Load, Reader, sequence_of

@@ -13,6 +13,7 @@ import typing as t
 from ansible.module_utils.basic import env_fallback
 
 from ..._base.notes import Note
+from ..._base.text import listing
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._nats.session import Session
@@ -29,6 +30,7 @@ RESTORE: dict[str, t.Any] = {
     "path": {"type": "path", "required": True},
     "on_conflict": {"type": "str", "choices": ["fail", "skip", "replace", "replace_empty", "merge"], "default": "fail"},
     "redeliver": {"type": "bool", "default": False},
+    "reset_consumers": {"type": "list", "elements": "str", "default": []},
     "allow_data_loss": {"type": "bool", "default": False},
     "safety_backup": {"type": "bool", "default": True},
     "safety_path": {"type": "path", "fallback": (env_fallback, ["NATSOPS_SAFETY_PATH"])},
@@ -52,6 +54,11 @@ RESTORE: dict[str, t.Any] = {
     **PROGRESS,
 }
 _FIXED = ("name", "num_replicas", "placement", "storage")
+# The options that say what becomes of a stream and its messages.
+_OF_STREAMS = (
+    *("on_conflict", "on_conflict_streams", "redeliver", "config", "replicas", "placement", "storage"),
+    *("drop_unsupported", "consumers_ahead", *(name for name in SELECTION if name != "until")),
+)
 
 
 def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
@@ -73,6 +80,7 @@ def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
         if name in params["config"]:
             option = {"num_replicas": "replicas", "name": "stream"}.get(name, name)
             raise OptionsError(f"config must not contain {name}. Use the {option} option instead.")
+    _check_reset(params)
     _check_merge(params)
     placement = params["placement"]
     if placement is not None:
@@ -81,6 +89,7 @@ def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
         stream=params.get("stream") or "",
         on_conflict=params["on_conflict"],
         redeliver=params["redeliver"],
+        reset_consumers=tuple(params["reset_consumers"]),
         allow_data_loss=params["allow_data_loss"],
         accept_loss_of=tuple(params["accept_loss_of"]),
         config=params["config"],
@@ -115,9 +124,26 @@ def _check_merge(params: t.Mapping[str, t.Any]) -> None:
             "safety_backup cannot be false with on_conflict: merge, which reads the live messages from the safety "
             "backup. Remove safety_backup, and set safety_path if the default directory is short of space."
         )
-    for name in ("redeliver", "allow_data_loss"):
-        if params[name] and not merges:
-            raise OptionsError(f"{name} applies only to a merge. Set on_conflict to merge, or remove {name}.")
+    if params["redeliver"] and not merges:
+        raise OptionsError("redeliver applies only to a merge. Set on_conflict to merge, or remove redeliver.")
+    if params["allow_data_loss"] and not (merges or params["reset_consumers"]):
+        raise OptionsError(
+            "allow_data_loss applies only to a merge and to reset_consumers. Set on_conflict to merge, or remove "
+            "allow_data_loss."
+        )
+
+
+def _check_reset(params: t.Mapping[str, t.Any]) -> None:
+    if not params["reset_consumers"]:
+        return
+    given = [name for name in _OF_STREAMS if params.get(name) not in (None, RESTORE.get(name, {}).get("default"))]
+    if given:
+        raise OptionsError(
+            f"reset_consumers changes neither the stream nor its messages, so it cannot be combined with "
+            f"{listing(given)}. Restore the stream first, and reset its consumers in a second run."
+        )
+    if selection(params).until_seq:
+        raise OptionsError("With reset_consumers, until must be a time: it selects the positions of that time.")
 
 
 def check_chunk(session: Session, params: t.Mapping[str, t.Any]) -> None:

@@ -16,6 +16,7 @@ from ..._base.notes import details
 from ..._base.text import count, duration, is_or_are, listing, size
 from ..._nats.model import Json
 from ..._render.expiry import expiry_summary
+from ..._render.resets import reset_summary
 from ..._repository.results import RestoreResult
 
 _NAMES = 3
@@ -81,6 +82,8 @@ def restore_sentence(results: t.Sequence[RestoreResult], took: float) -> str:
         parts.append(_merged(merged, check))
     if finished:
         parts.append(f"{'Would complete' if check else 'Completed'} the restore of {stream_count(finished)}.")
+    if consumers := [each for one in results for each in one.consumers_reset]:
+        parts.append(reset_summary(consumers, check=check))
     if not parts:
         parts.append("Nothing to restore.")
     rest = _rest([{"stream": r.stream, "status": r.status, "reason": r.reason} for r in results])

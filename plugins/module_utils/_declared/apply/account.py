@@ -20,17 +20,17 @@ from ..._nats.model import Json, StreamInfo, StreamState
 from ..._nats.normal import normal_stream
 from ..._nats.session import Session
 from ..._repository.errors import BackupError
-from ..._restore.live.consumers import wait_for_assignment_check
+from ..._restore.live.claims import Claim
+from ..._restore.live.consumer_record import Record, bridge_name, stand_in
+from ..._restore.live.consumers import remove_consumer, wait_for_assignment_check
 from ..._restore.live.reservation import DISPOSABLE, end_reservation, reserved_for
 from ..._restore.origins.sources import origins
 from ..account import DeclaredAccount, DeclaredStream
 from ..buckets import in_bucket_words
 from ..declaration import request, wanted_stream
 from ..live import LiveAccount, LiveStream
-from .claims import Claim
 from .consumer import apply_consumer, plan_step, unplanned_warnings
 from .consumer_checks import require_still_safe
-from .consumer_record import Record, bridge_name, remove_consumer, stand_in
 from .model import Applied, ConsumerPlan, Rules, StreamPlan
 from .order import Takers, gained, sequence
 from .stream import carry_out_stream, plan_stream

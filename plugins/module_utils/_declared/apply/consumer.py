@@ -12,23 +12,39 @@ import dataclasses
 from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.text import count
-from ..._base.waiting import Deadline, retried
+from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
 from ..._nats.fields import CONSUMER_FIELDS
 from ..._nats.listing import subject_pages
-from ..._nats.metadata import SETTLING, START, has_note, live_start, starting_at, with_note, with_notes, without_note
+from ..._nats.metadata import SETTLING, START, has_note, live_start, with_note, with_notes, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from ..._nats.normal import changes, normal_consumer
 from ..._nats.subjects import check_consumer_name, filters_of
 from ..._repository.errors import LockedError
-from ..._restore.live.consumers import create_at, created_in_place, is_movable, note_on_policy, starts_there
+from ..._restore.live.claims import takes
+from ..._restore.live.consumer_record import (
+    Record,
+    forget,
+    is_copied_queue,
+    record_of,
+    remember,
+    stand_in,
+    stand_in_name,
+)
+from ..._restore.live.consumers import (
+    create_from,
+    find_consumer,
+    is_movable,
+    note_on_policy,
+    remove_consumer,
+    starts_there,
+)
 from ..._restore.live.marker import RestoreLock
 from ..._restore.live.position import position
 from ..declaration import consumer_request
 from ..desired import Doubt, compare_consumer
 from ..limits import compared, is_highest
-from .claims import takes
 from .consumer_checks import (
     beyond,
     can_lose,
@@ -40,17 +56,6 @@ from .consumer_checks import (
     require_room,
     with_losses,
 )
-from .consumer_record import (
-    Record,
-    find_consumer,
-    forget,
-    is_copied_queue,
-    record_of,
-    remember,
-    remove_consumer,
-    stand_in,
-    stand_in_name,
-)
 from .model import UNKNOWN, ApplyError, ConsumerPlan, Rules, Unknown, require_consent
 from .replicas import wait_for_consumer
 from .stream_checks import bars_updates
@@ -58,8 +63,6 @@ from .stream_checks import bars_updates
 # In a cluster, a consumer shows a changed pause some milliseconds after the answer.
 _PATIENCE = 5.0
 _LARGEST = (1 << 31) - 2
-# In a cluster, servers can still have the old consumer for a moment after its deletion.
-_STILL_THERE = (10012, 10013, 10105, 10148)
 # Seconds in which another run answers that began at the same moment.
 _SAME_MOMENT = 0.25
 
@@ -337,7 +340,7 @@ async def _create_again(js: JetStream, plan: ConsumerPlan, wanted: Json) -> tupl
         start = max(start, await position(js, stream, old))
     await remove_consumer(js, stream.name, plan.name)
     try:
-        made = await _create(js, stream, consumer_request(wanted, plan.left), start)
+        made = await create_from(js, stream, consumer_request(wanted, plan.left), start)
     except ConnectionLostError:
         raise  # the caller connects again, and the note says where to go on
     except NatsError as exc:
@@ -364,35 +367,6 @@ async def _noted(js: JetStream, stream: StreamInfo, plan: ConsumerPlan) -> Recor
     return record
 
 
-async def _create(js: JetStream, stream: StreamInfo, config: Json, start: int) -> ConsumerInfo:
-    """Create a consumer that begins at `start`; 0 and 1 mean its own start."""
-    policy = config.get("deliver_policy", "all")
-    if not start or (start == 1 and policy == "all"):
-        return await _patiently(js, stream.name, config)
-    if is_movable(js, config):
-        try:
-            differs = await create_at(js, stream.name, config, start)
-            found = await find_consumer(js, stream.name, config["name"])
-            if found and not differs:
-                return found
-        except (ApiError, PermissionDeniedError, RequestTimeoutError):
-            pass  # it gets a deliver policy that starts there
-        await remove_consumer(js, stream.name, config["name"])
-    with contextlib.suppress(ApiError):
-        if await created_in_place(js, stream, config, start):
-            return await js.consumer_info(stream.name, config["name"])
-    return await _patiently(js, stream.name, starting_at(config, start))
-
-
-async def _patiently(js: JetStream, stream: str, config: Json) -> ConsumerInfo:
-    return await retried(
-        lambda: js.create_consumer(stream, config),
-        lambda exc: isinstance(exc, ApiError) and exc.err_code in _STILL_THERE,
-        _PATIENCE,
-        pause=0.1,
-    )
-
-
 async def _failed(
     js: JetStream, stream: StreamInfo, name: str, record: Record, start: int, exc: NatsError
 ) -> ApplyError:
@@ -401,7 +375,7 @@ async def _failed(
     if isinstance(exc, ApiError):
         try:
             await remove_consumer(js, stream.name, name)
-            await _create(js, stream, consumer_request({**record.config, "name": name}), start)
+            await create_from(js, stream, consumer_request({**record.config, "name": name}), start)
             await forget(js, stream.name, name)
         except NatsError:
             pass

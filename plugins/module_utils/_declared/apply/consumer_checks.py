@@ -22,10 +22,10 @@ from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from ..._nats.normal import normal_stream
 from ..._nats.search import last_before
 from ..._nats.subjects import covers, filters_of, may_publish, overlaps
+from ..._restore.live.claims import Claim, Count, Counter, Release, may_have_given_up, unclaimed
+from ..._restore.live.consumer_record import stand_in_name
 from ..._restore.origins.sources import entries
 from ..declaration import consumer_request, request
-from .claims import Claim, Count, Counter, Release, may_have_given_up, span_of
-from .consumer_record import stand_in_name
 from .model import ApplyError, ConsumerPlan, Loss, Rules, require_consent
 
 _KNOWN = frozenset(field.name for field in CONSUMER_FIELDS) | {"name"}
@@ -277,18 +277,6 @@ async def with_losses(
         losses = [_released(plan, lost.get(plan.name)), _if_idle(idle.get(plan.name)), _given_up(plan)]
         found.append(dataclasses.replace(plan, losses=tuple(one for one in losses if one)))
     return found
-
-
-async def unclaimed(
-    js: JetStream, stream: StreamInfo, releases: t.Sequence[Release], claims: t.Sequence[Claim], *, only: bool = False
-) -> dict[str, Count]:
-    """The messages that nobody needs after the releases, by consumer. `only`: not those that nobody needs now."""
-    if not releases or not stream.state.messages:
-        return {}
-    # Claims that do not last keep other subjects out of the count.
-    rest = [*claims, Claim("", (">",), 1, 1, lasts=False)] if only else claims
-    found = await Counter(js, stream).spans(lambda subject: span_of(subject, stream, releases, rest))
-    return {releases[0].claim.name: Count(stream.state.messages, False)} if found is None else found
 
 
 async def require_still_safe(js: JetStream, plan: ConsumerPlan, claims: t.Sequence[Claim], rules: Rules) -> None:

@@ -15,9 +15,9 @@ from ..._base.text import count
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.normal import Change
 from ..._repository.errors import BackupError
+from ..._restore.live.claims import may_have_given_up
+from ..._restore.live.consumer_record import Record
 from ..._restore.safety_root import SafetyRoot
-from .claims import may_have_given_up
-from .consumer_record import Record
 
 
 class ApplyError(BackupError):

@@ -31,14 +31,14 @@ from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import by_states
 from ..._repository.errors import VerificationError
 from ..._repository.manifest import source_key
+from ..._restore.live.claims import Claim, Release, unclaimed
 from ..._restore.live.fence import give_subjects_back
 from ..._restore.live.marker import RestoreLock, marker_of
 from ..._restore.live.reservation import end_reservation
 from ..declaration import request, with_live_starts
 from ..desired import Comparison, compare_stream
 from ..limits import compared
-from .claims import Claim, Release
-from .consumer_checks import claims_after, unclaimed
+from .consumer_checks import claims_after
 from .model import UNKNOWN, Applied, Loss, Rules, StreamPlan, Unknown, require_consent
 from .recreate import brings_back, check_recreation, check_removal, recreate, remove_stream, unfinished
 from .replicas import MOVING, wait_for_stream

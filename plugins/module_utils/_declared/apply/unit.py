@@ -21,15 +21,15 @@ from ..._nats.normal import changes, normal_stream
 from ..._nats.subjects import filters_of
 from ..._repository.errors import BackupError
 from ..._repository.manifest import source_key
+from ..._restore.live.claims import Claim, Release, unclaimed
+from ..._restore.live.consumer_record import is_copied_queue, record_of
 from ..account import DeclaredStream
 from ..declaration import request
 from ..desired import NO_LIMITS, compare_consumer
 from ..limits import SHORTEST_WINDOW
 from ..live import LiveStream
-from .claims import Claim, Release
 from .consumer import plan_step
-from .consumer_checks import can_lose, claims_after, refused, release_of, unclaimed, with_losses
-from .consumer_record import is_copied_queue, record_of
+from .consumer_checks import can_lose, claims_after, refused, release_of, with_losses
 from .model import ConsumerPlan, Loss, Rules, StreamPlan, require_consent
 from .order import Move, Takers, gained, in_order, too_early, with_gap
 from .stream import plan_stream

@@ -112,6 +112,12 @@ def keeping_given_up(consumer: Consumer, *, marks: bool) -> Consumer:
     return dataclasses.replace(consumer, state={**state, "ack_floor": {**state["ack_floor"], "stream_seq": floor}})
 
 
+def records_at(snapshot: Snapshot, backup: Backup) -> dict[str, ConsumerRecord]:
+    """The records of the consumers at the recovery point of `snapshot`, by name."""
+    earlier = getattr(snapshot, "records", None)
+    return {one.name: one for one in (backup.consumers if earlier is None else map(ConsumerRecord.load, earlier))}
+
+
 def completed(
     snapshot: Snapshot, backup: Backup, stop: Stop = None
 ) -> tuple[tuple[Consumer, ...], tuple[Consumer, ...]]:
@@ -119,8 +125,7 @@ def completed(
 
     `snapshot`: of `backup`, perhaps with increments.
     """
-    earlier = getattr(snapshot, "records", None)
-    records = {one.name: one for one in (backup.consumers if earlier is None else map(ConsumerRecord.load, earlier))}
+    records = records_at(snapshot, backup)
     manifest = backup.manifest
     merged = bool(manifest and manifest.merged) and not backup.derived
     from_moment = getattr(snapshot, "before", None) is not None

@@ -7,15 +7,17 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import enum
 import time
 import typing as t
 
+from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._base.times import SECOND, ZERO, format_time, parse_ns
-from ..._base.waiting import until
+from ..._base.waiting import retried, until
 from ..._nats.api import JetStream
 from ..._nats.errors import (
     CONSUMER_NOT_FOUND,
@@ -23,6 +25,7 @@ from ..._nats.errors import (
     ApiError,
     PermissionDeniedError,
     RequestTimeoutError,
+    or_none,
 )
 from ..._nats.known_fields import supported_consumer_config
 from ..._nats.metadata import starting_at
@@ -43,12 +46,26 @@ _PATIENCE_PENDING = 10.0
 _ASK_AGAIN = (0.4, 0.6, 1.0)
 # Consumers with these deliver policies cannot be moved.
 _NO_POSITION = ("new", "last", "last_per_subject")
+# In a cluster, servers can still have the old consumer for a moment after its deletion.
+_STILL_THERE = (10012, 10013, 10105, 10148)
+_PATIENCE_DELETED = 5.0
 # The pause ends by itself if this run is killed.
 _PAUSE = 60 * SECOND
 # Seconds from the end of a restore until its server checks the consumer assignments, before 2.15 and since. Each has a
 # margin for a busy server.
 _CHECKED_AFTER_OLD, _CHECKED_AFTER = 1.5, 5.5
 _LONGEST_RESTORE = 24 * 3600 * SECOND
+
+
+async def find_consumer(js: JetStream, stream: str, name: str) -> ConsumerInfo | None:
+    """Return one consumer, or `None` if it does not exist."""
+    return await or_none(js.consumer_info(stream, name), CONSUMER_NOT_FOUND)
+
+
+async def remove_consumer(js: JetStream, stream: str, name: str) -> None:
+    """Delete a consumer, if it exists."""
+    await or_none(js.delete_consumer(stream, name), CONSUMER_NOT_FOUND)
+    tracker.record()
 
 
 def expected_consumers(backup: Backup, js: JetStream) -> list[ConsumerRecord]:
@@ -346,6 +363,35 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
         return Difference(Change.PAUSED, str(exc), until)
     return None
+
+
+async def create_from(js: JetStream, stream: StreamInfo, config: Json, start: int) -> ConsumerInfo:
+    """Create a consumer that begins at `start`; 0 and 1 mean its own start."""
+    policy = config.get("deliver_policy", "all")
+    if not start or (start == 1 and policy == "all"):
+        return await _patiently(js, stream.name, config)
+    if is_movable(js, config):
+        try:
+            differs = await create_at(js, stream.name, config, start)
+            found = await find_consumer(js, stream.name, config["name"])
+            if found and not differs:
+                return found
+        except (ApiError, PermissionDeniedError, RequestTimeoutError):
+            pass  # it gets a deliver policy that starts there
+        await remove_consumer(js, stream.name, config["name"])
+    with contextlib.suppress(ApiError):
+        if await created_in_place(js, stream, config, start):
+            return await js.consumer_info(stream.name, config["name"])
+    return await _patiently(js, stream.name, starting_at(config, start))
+
+
+async def _patiently(js: JetStream, stream: str, config: Json) -> ConsumerInfo:
+    return await retried(
+        lambda: js.create_consumer(stream, config),
+        lambda exc: isinstance(exc, ApiError) and exc.err_code in _STILL_THERE,
+        _PATIENCE_DELETED,
+        pause=0.1,
+    )
 
 
 async def _start_time_skips_nothing(js: JetStream, stream: str, config: Json) -> bool:

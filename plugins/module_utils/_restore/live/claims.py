@@ -19,6 +19,7 @@ from ..._nats.listing import subject_pages
 from ..._nats.metadata import is_stand_in
 from ..._nats.model import ConsumerInfo, StreamInfo
 from ..._nats.subjects import filters_of, matches
+from ..._snapshot.ranges import Ranges
 
 #: So many messages are looked up one by one at most. Each answer with the counts of subjects has at most 100,000.
 _MOST_READ, _MOST_PAGES = 2000, 50
@@ -63,10 +64,15 @@ class Claim:
 
 
 class Release(t.NamedTuple):
-    """A claim that ends, except for the filters `kept`."""
+    """A claim that ends, except for the filters `kept`.
+
+    `by_reset`: the consumer stays and gets a new claim. The server then takes what it has passed for acknowledged, also
+    in a work queue, and leaves other subjects alone.
+    """
 
     claim: Claim
     kept: tuple[str, ...] = ()
+    by_reset: bool = False
 
 
 class Count(t.NamedTuple):
@@ -95,12 +101,13 @@ def span_of(subject: str, stream: StreamInfo, releases: t.Sequence[Release], cla
     ending = [one.claim for one in releases if takes(one.claim.filters, subject) and not takes(one.kept, subject)]
     others = [one for one in claims if takes(one.filters, subject)]
     keepers = [one for one in others if one.lasts]
+    only_resets = all(one.by_reset for one in releases)
     if not keepers:
         if ending:
             return Span(ending[0].name, 1, last, not others)
         # When a consumer of an interest stream changes, the server also drops what nobody needed before.
-        return Span(releases[0].claim.name, 1, last, False) if releases and not others and not queue else None
-    if queue or not ending:
+        return Span(releases[0].claim.name, 1, last, False) if not (only_resets or others or queue) else None
+    if (queue and not only_resets) or not ending:
         return None
     first = min(ending, key=lambda one: one.maybe)
     bounds = [(one.start, one.maybe) if takes(one.had, subject) else (last + 1, 1) for one in keepers]
@@ -112,9 +119,9 @@ def span_of(subject: str, stream: StreamInfo, releases: t.Sequence[Release], cla
 class Counter:
     """Counts messages of one stream, with a bounded number of requests."""
 
-    def __init__(self, js: JetStream, stream: StreamInfo) -> None:
+    def __init__(self, js: JetStream, stream: StreamInfo, requests: int = _MOST_READ) -> None:
         self._js, self._stream = js, stream
-        self._left = _MOST_READ
+        self._left = requests
 
     async def spans(self, span: t.Callable[[str], Span | None]) -> dict[str, Count] | None:
         """The messages in the span of each subject, by the span's name. `None` if the subjects are too many."""
@@ -140,6 +147,15 @@ class Counter:
             found += (await self._walk(subject, claim.start, self._stream.last_seq, consumer.num_pending + 1))[0]
         return dataclasses.replace(claim, had=()) if found > consumer.num_pending else claim
 
+    async def among(self, filters: t.Iterable[str], sequences: Ranges) -> Count:
+        """How many of the messages with these `sequences` match the filters, which do not overlap."""
+        found = Count()
+        for subject in filters:
+            number, stopped = await self._walk(subject, sequences.first, sequences.last, sequences.count, sequences)
+            unseen = sequences.after(stopped - 1).count
+            found = found.plus(Count(number + unseen, not unseen))
+        return Count(min(found.messages, sequences.count), found.exact)
+
     async def _within(self, subject: str, total: int, span: Span) -> Count:
         first, last = max(self._stream.state.first_seq, 1), self._stream.last_seq
         low, high = max(span.low, first), min(span.high, last)
@@ -150,7 +166,7 @@ class Counter:
             return Count(min(total, found + high - stopped + 1), False)
         return Count(found, span.exact)
 
-    async def _walk(self, subject: str, low: int, high: int, most: int) -> tuple[int, int]:
+    async def _walk(self, subject: str, low: int, high: int, most: int, only: Ranges | None = None) -> tuple[int, int]:
         """Count up to `most` messages from `low` to `high`. Also returns the first sequence that was not seen."""
         found = 0
         while low <= high and found < most and self._left > 0:
@@ -162,5 +178,17 @@ class Counter:
                 break
             if message is None or not low <= message.sequence <= high:
                 return found, high + 1
-            found, low = found + 1, message.sequence + 1
+            found, low = found + (only is None or message.sequence in only), message.sequence + 1
         return found, low
+
+
+async def unclaimed(
+    js: JetStream, stream: StreamInfo, releases: t.Sequence[Release], claims: t.Sequence[Claim], *, only: bool = False
+) -> dict[str, Count]:
+    """The messages that nobody needs after the releases, by consumer. `only`: not those that nobody needs now."""
+    if not releases or not stream.state.messages:
+        return {}
+    # Claims that do not last keep other subjects out of the count.
+    rest = [*claims, Claim("", (">",), 1, 1, lasts=False)] if only else claims
+    found = await Counter(js, stream).spans(lambda subject: span_of(subject, stream, releases, rest))
+    return {releases[0].claim.name: Count(stream.state.messages, False)} if found is None else found

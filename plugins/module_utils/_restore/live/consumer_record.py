@@ -16,27 +16,16 @@ import hashlib
 import json
 import typing as t
 
-from ..._base.changes import tracker
 from ..._base.shapes import stamped
 from ..._nats.api import JetStream
-from ..._nats.errors import CONSUMER_NOT_FOUND, PermissionDeniedError, or_none
+from ..._nats.errors import PermissionDeniedError
 from ..._nats.metadata import STAND_IN, has_note, with_note, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._repository.formats import require_known
-from ..._restore.live.configuration import before_sealing
+from .configuration import before_sealing
+from .consumers import find_consumer, remove_consumer
 
 _NOTE = "natsops.consumer."
-
-
-async def find_consumer(js: JetStream, stream: str, name: str) -> ConsumerInfo | None:
-    """Return one consumer, or `None` if it does not exist."""
-    return await or_none(js.consumer_info(stream, name), CONSUMER_NOT_FOUND)
-
-
-async def remove_consumer(js: JetStream, stream: str, name: str) -> None:
-    """Delete a consumer, if it exists."""
-    await or_none(js.delete_consumer(stream, name), CONSUMER_NOT_FOUND)
-    tracker.record()
 
 
 @dataclasses.dataclass(frozen=True)
