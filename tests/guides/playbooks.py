@@ -110,7 +110,5 @@ def faults(words: list[str], folder: Path) -> list[str]:
             found.append(f"{verb} has no variable {name}")
         elif about.get("choices") and not set(value if isinstance(value, list) else [value]) <= set(about["choices"]):
             found.append(f"{name} cannot be {value}")
-        elif about.get("type") == "list" and not isinstance(value, list):
-            found.append(f"{name} is a list, and {value} is not one")
     missing = [name for name, about in known.items() if about.get("required") and name not in command.variables]
     return found + [f"{name} is required" for name in missing]

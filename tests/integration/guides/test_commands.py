@@ -46,7 +46,6 @@ ELSEWHERE = {
     "docs/cli.md": "test_cli.py",
     "docs/sites.md": "they need two sites; test_role_sites.py runs the playbooks",
     "docs/state.md": "they need a declaration; test_role_state.py runs the playbook",
-    f"{REPAIR}#unloadable-streams": "it needs a damaged store; test_unloadable.py runs the printed command",
     f"{REPAIR}#replace_disks": "they need a supervisor; test_role_replace_disks.py runs the playbook",
     f"{REPAIR}#scale_down": "they need a supervisor; test_role_scale_down.py runs the playbook",
     "examples/kubernetes/README.md": "tests/k8s/test_example.py runs those that need no Helm and no registry",
@@ -81,7 +80,7 @@ def page_of(block: Block) -> str:
     """The page of a block. Each runbook on the page about repairs needs another cluster, so each counts as a page."""
     if block.page != REPAIR:
         return block.page
-    (verb,) = set(re.findall(r"natsops\.jetstream\.(\w+)", block.text)) or {"unloadable-streams"}
+    (verb,) = set(re.findall(r"natsops\.jetstream\.(\w+)", block.text))
     return f"{REPAIR}#{verb}"
 
 
