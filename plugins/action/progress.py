@@ -197,7 +197,8 @@ def sentence(line: dict[str, t.Any]) -> str:
         parts.append(f"{text.size(done)} of {text.size(total)} ({done * 100 // total} %)")
     if rate:
         parts.append(f"{text.size(rate)}/s")
-        parts.append(f"{text.duration(max(total - done, 0) / rate)} left")
+    if (line.get("left") or 0) >= 1:
+        parts.append(f"{text.duration(line['left'])} left")
     if all_streams > 1 and (streams or parts):
         parts.append(f"{streams:,} of {text.count(all_streams, 'stream')}")
     names = ", ".join(shown(name) for name in line["now"])

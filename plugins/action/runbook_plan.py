@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import os
 import typing as t
 import uuid
 
@@ -14,7 +15,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.fold import fold
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import inventory_refusal
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.relative_paths import PLAYBOOKS
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import (
     refusal,
@@ -35,6 +37,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.results import Accounts
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
+    Extra,
     cut_values,
     unknown_variables,
 )
@@ -60,11 +63,16 @@ class ActionModule(HostsAction):
         files, wrong_hooks = ({}, wrong_hooks) if wrong_hooks else task_files(verb, hooks, self._loader.load_from_file)
         typed = [str(one) for one in context.CLIARGS.get("extra_vars") or ()]
         in_hooks = words_in_task_files(hooks, self._loader.load_from_file)
-        unknown = unknown_variables(verb, args["options"], task_vars, call_of(verb, task_vars).variables, in_hooks)
-        unheard = cut_values(verb, typed) or misplaced_hosts(task_vars) or unknown.refusal
+        extra = self._extra(verb, task_vars)
+        unknown = unknown_variables(verb, args["options"], task_vars, extra, in_hooks)
+        unheard = inventory_refusal(task_vars) or cut_values(verb, typed) or unknown.refusal
         # The directory extends jetstream_accounts. A role's own list replaces both, and so selects accounts.
         directory = str(args.get("credentials_dir") or "") if self.has_default(f"{verb}_accounts", task_vars) else ""
-        wrong = unheard or refusal(verb, given, args["options"], discovers=bool(directory)) or wrong_hooks
+        wrong = (
+            unheard
+            or refusal(verb, given, args["options"], discovers=bool(directory), typed=extra.typed)
+            or wrong_hooks
+        )
         run, hosts = shared_run(task_vars), self.hosts(task_vars)
         paths, misplaced, unresolved = self.resolve_paths(self.own(task_vars), task_vars)
         own: ClusterVariables = {**self.own(task_vars, paths), "hosts": hosts, "run": run, "credentials_dir": directory}
@@ -99,3 +107,9 @@ class ActionModule(HostsAction):
         # With -v, Ansible would print everything that was seen.
         result.update(plan, changed=False, started_at=started, run=uuid.uuid4().hex, _ansible_verbose_override=True)
         return result
+
+    def _extra(self, verb: str, task_vars: Json) -> Extra:
+        playbooks = context.CLIARGS.get("args") or ()
+        own = (f"natsops.jetstream.{verb}", os.path.join(PLAYBOOKS, f"{verb}.yml"))
+        alone = all(one in own or os.path.realpath(one) in own for one in playbooks)
+        return Extra(self._task.get_variable_manager().extra_vars, call_of(verb, task_vars).variables, alone)

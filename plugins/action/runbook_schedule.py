@@ -12,20 +12,24 @@ import typing as t
 
 from ansible import constants, context
 from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host import instances
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.payload import pack
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.plan import Plan, for_instance, layout
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host.variables import Variables
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.host_files import content_of, stage
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import inventory_refusal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.directories import instance_defaults
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
+    Extra,
     cut_values,
     unknown_variables,
 )
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import several_hosts
 
 _ROLE = "backup_host"
 # A removal reads only these, so it needs no vault.
@@ -37,11 +41,16 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     _requires_connection = False
     _supports_check_mode = True
-    _VALID_ARGS = frozenset({"unreadable", "has_server", "python", "compare"})
+    _VALID_ARGS = frozenset({"unreadable", "has_server", "python", "compare", "show"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Return the plan. Secrets are only in the staged files, so no task needs no_log."""
         result = dict(super().run(tmp, task_vars), changed=False)
+        if (lines := self._task.args.get("show")) is not None:
+            host = several_hosts(task_vars)
+            for line in [lines] if isinstance(lines, str) else lines:
+                Display().display(shown(f"{host}: {line}" if host else line))
+            return result
         try:
             return {**result, **self._plan(task_vars)}
         except (InputError, StoreError) as exc:
@@ -49,7 +58,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _plan(self, task_vars: Json) -> Json:
         typed = [str(one) for one in context.CLIARGS.get("extra_vars") or ()]
-        if wrong := misplaced_hosts(task_vars) or cut_values("backup", typed):
+        if wrong := inventory_refusal(task_vars) or cut_values("backup", typed):
             raise InputError(wrong)
         variables, args = Variables(task_vars, self._templar, self._loader), self._task.args
         warnings = _unknown(_ROLE, variables, task_vars)
@@ -102,7 +111,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
 def _unknown(role: str, variables: Variables, task_vars: Json) -> list[str]:
     """A misspelt variable does not reach the host, so the jobs cannot warn about it."""
-    unknown = unknown_variables(role, variables.options(role), task_vars, (), variables.in_hooks())
+    unknown = unknown_variables(role, variables.options(role), task_vars, Extra(), variables.in_hooks())
     if unknown.refusal:
         raise InputError(unknown.refusal)
     return unknown.warnings

@@ -32,6 +32,10 @@ DOCUMENTATION:
       type: bool
       default: false
       version_added: 1.3.0
+    show:
+      description: Only print this line, or these lines. Unlike a debug task, it also works with C(display_ok_hosts=false).
+      type: raw
+      version_added: 1.4.0
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:
@@ -52,7 +56,7 @@ EXAMPLES: |
 RETURN:
   paths:
     description: The paths that the role manages on the backup host.
-    returned: success
+    returned: unless O(show) is set
     type: dict
   units:
     description: The systemd services and timers.

@@ -14,6 +14,10 @@ from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import evidence, host_files, relative_paths
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation import is_local
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import Json, ModuleAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.terminal import flush_each_line
+
+# Only this import happens in Ansible's main process. The actions run in its workers.
+flush_each_line()
 
 
 class CheckedAction(ModuleAction):

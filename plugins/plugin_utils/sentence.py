@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set_aside
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.checked_action import CheckedAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import misplaced_hosts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import inventory_refusal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.relative_paths import is_relative, locate
 
 _OWN_ROLES = "natsops.jetstream."
@@ -45,7 +45,8 @@ class SentenceAction(CheckedAction):
         if wrap_async:
             self._task.environment = [*(self._task.environment or ()), {ASYNC: "1"}]
         runbook = str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
-        if not runbook and (refusal := misplaced_hosts(task_vars)):  # A runbook says so in its report.
+        # A runbook says so in its report, and a playbook of the user may need no inventory.
+        if "found_natsops_hosts" in task_vars and not runbook and (refusal := inventory_refusal(task_vars)):
             return {**result, "failed": True, "error": "invalid_options", "msg": refusal}
         own = runbook and self._in_role(task_vars)
         args, module = dict(self._task.args), self._task.action.rpartition(".")[2]

@@ -6,7 +6,9 @@
 
 from __future__ import annotations
 
+import io
 import os
+import sys
 
 from ansible.utils import color
 from ansible.utils.display import Display
@@ -20,6 +22,12 @@ def on_terminal() -> bool:
     """Whether a person watches. A worker process has no terminal, but it knows whether Ansible found one."""
     in_controller = any(name in os.environ for name in ("CI", "JOB_ID", "AWX_ISOLATED_DATA_DIR"))
     return bool(color.ANSIBLE_COLOR) and not in_controller
+
+
+def flush_each_line() -> None:
+    """Let a pipe get each line at once. Ansible writes what a task displays in its main process, and never flushes."""
+    if isinstance(sys.stdout, io.TextIOWrapper) and not sys.stdout.closed:
+        sys.stdout.reconfigure(line_buffering=True)
 
 
 def table_width() -> int:

@@ -110,5 +110,7 @@ def faults(words: list[str], folder: Path) -> list[str]:
             found.append(f"{verb} has no variable {name}")
         elif about.get("choices") and not set(value if isinstance(value, list) else [value]) <= set(about["choices"]):
             found.append(f"{name} cannot be {value}")
+        elif about.get("type") == "list" and isinstance(value, str) and " " in value and value[0] not in "'\"":
+            found.append(f"{name} is a list, and Ansible would cut {value} at its first space")
     missing = [name for name, about in known.items() if about.get("required") and name not in command.variables]
     return found + [f"{name} is required" for name in missing]

@@ -78,6 +78,7 @@ def test_variables_exist() -> None:
         ("-i inventory.yml natsops.jetstream.backups", "no playbook"),
         ("-i inventory.yml natsops.jetstream.backup -e backup_dir=/x", "no variable backup_dir"),
         ("-i inventory.yml natsops.jetstream.backup -e backup_verify=fast", "cannot be fast"),
+        ("-i inventory.yml natsops.jetstream.restore -e 'restore_streams=A, B'", "is a list"),
         ("-i inventory.yml natsops.jetstream.node_loss", "node_loss_server is required"),
         ("-i inventory.yml natsops.jetstream.backup --plan", "--plan"),
         ("-i inventory.yml tonight.yml", "no playbook tonight.yml"),

@@ -110,6 +110,12 @@ def test_every_variable_carries_the_name_of_the_role(role: Path) -> None:
 
 
 @each_role
+def test_no_message_depends_on_the_display_of_ok_tasks(role: Path) -> None:
+    """The manual recommends display_ok_hosts=false, which hides the message of a debug task."""
+    assert not any("ansible.builtin.debug" in task for path in task_files(role) for task in tasks_in(load(path)))
+
+
+@each_role
 def test_nothing_waits_for_a_key(role: Path) -> None:
     for path in task_files(role):
         for task in tasks_in(load(path)):

@@ -10,6 +10,7 @@ nothing.
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import json
 import os
@@ -21,6 +22,8 @@ from .files import open_emptied, write_all
 
 #: Seconds between two lines.
 EVERY = 0.5
+#: Seconds of transfer that an estimate needs, and the most that it looks back.
+_SETTLED, _RECENT = 5.0, 30.0
 _MOST = 16 << 20
 #: Files with this prefix are deleted at the end. An action plugin names one if the user did not name a file.
 TEMPORARY = "/tmp/.natsops-progress-"  # noqa: S108 - random digits follow, and the file is created exclusively
@@ -47,6 +50,7 @@ class Meter:
         self._open: dict[str, list[float]] = {}
         self._waiting = ""
         self._said = ""
+        self._samples: collections.deque[tuple[float, int]] = collections.deque()
 
     def open(self, path: str) -> None:
         """Empty the file `path` and begin to write into it. Raises FileError, except for a temporary file."""
@@ -133,6 +137,7 @@ class Meter:
 
         - `seconds`: since the module began; `waited`: since the present wait began.
         - `streams`, `bytes`: done, and in total. `rate`: bytes in a second, on average.
+        - `left`: the estimated seconds until the end; None until the rate has settled.
         - `now`: the names of up to three streams in work, the largest first.
         - `said`: a sentence to show as it is.
         """
@@ -146,11 +151,27 @@ class Meter:
                 "streams": list(self._streams),
                 "bytes": [done, self._bytes[1]],
                 "rate": int(done / max(now - self._planned, 0.1)),
+                "left": self._left(now, done),
                 "now": sorted(self._open, key=lambda name: -self._open[name][1])[:3],
                 "waiting": self._waiting,
                 "waited": round(now - self._waits, 1) if self._waiting else 0.0,
                 "said": self._said,
             }
+
+    def _left(self, now: float, done: int) -> float | None:
+        """The rate has settled if the two halves of the recent past have similar ones."""
+        samples = self._samples
+        samples.append((now, done))
+        # What precedes the first byte, such as the server's work on a snapshot, says nothing about the rate.
+        while samples and (now - samples[0][0] > _RECENT or not samples[0][1]):
+            samples.popleft()
+        if not samples or now - samples[0][0] < _SETTLED or done >= self._bytes[1]:
+            return None
+        (began, first), (halfway, middle) = samples[0], samples[(len(samples) - 1) // 2]
+        rates = [(middle - first) / max(halfway - began, 0.1), (done - middle) / max(now - halfway, 0.1)]
+        if not 0 < max(rates) <= 2 * min(rates):
+            return None
+        return round((self._bytes[1] - done) * (now - began) / (done - first), 1)
 
     def _run(self) -> None:
         while not self._ended.wait(EVERY):

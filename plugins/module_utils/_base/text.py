@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 import typing as t
 
+from .times import SECOND, format_time, parse_ns
+
 # C0, DEL and C1; soft hyphen; marks, embeddings, overrides and isolates of bidirectional text; line separators;
 # characters without width; annotations; tags. Surrogates stand for bytes that are not UTF-8, and cannot be encoded.
 _UNSEEN = (
@@ -95,7 +97,10 @@ def and_more(number: int) -> str:
 
 
 def moment(time: str) -> str:
-    """A time for a sentence: an RFC 3339 time in UTC without its fraction, for example `2026-11-22 10:15:00 UTC`."""
+    """A time for a sentence: an RFC 3339 time in UTC without its fraction, for example `2026-11-22 10:15:00 UTC`.
+
+    Print a recovery point as it is. Without its fraction, it would select the backup before.
+    """
     return f"{time[:19].replace('T', ' ')} UTC" if time.endswith("Z") else time
 
 
@@ -168,7 +173,15 @@ def time_ranges(ranges: t.Sequence[t.Mapping[str, str]]) -> str:
     if not ranges:
         return "none"
     earlier = f" and {count(len(ranges) - 1, 'earlier range')}" if len(ranges) > 1 else ""
-    return f"{moment(ranges[-1]['from'])} to {moment(ranges[-1]['to'])}{earlier}"
+    return f"{' to '.join(range_ends(ranges[-1]))}{earlier}"
+
+
+def range_ends(span: t.Mapping[str, str]) -> tuple[str, str]:
+    """The ends of a range in whole seconds that lie within it, so that a restore accepts them. Else exactly."""
+    first, last = span["from"], span["to"]
+    start = parse_ns(first)
+    start += -start % SECOND
+    return (moment(format_time(start)), moment(last)) if start <= parse_ns(last) else (first, last)
 
 
 def window_change(window: t.Mapping[str, t.Sequence[t.Mapping[str, str]]]) -> str:

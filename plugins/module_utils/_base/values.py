@@ -63,15 +63,16 @@ def mail_addresses(given: t.Iterable[str], option: str) -> list[str]:
 
 _MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 _MONTH = rf"(?P<month>{'|'.join(_MONTHS)})[a-z]*"
-_CLOCK = r"(?P<hour>\d\d?):(?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,](?P<fraction>\d+))?)?"
+_CLOCK = r"(?P<hour>\d\d?):(?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,](?P<fraction>\d+))?)?(?: ?(?P<half>[ap])m\b)?"
 _DAY = r"(?P<year>\d{4})[-/](?P<month>\d\d?)[-/](?P<day>\d\d?)"
 _ZONE = r" ?(?P<zone>[-+a-z].*)?"
 _TIMES = (
-    rf"{_DAY}(?:t|,? ){_CLOCK}{_ZONE}",
+    # systemd begins with the day of the week.
+    rf"(?:(?:mon|tue|wed|thu|fri|sat|sun) )?{_DAY}(?:t|,? ){_CLOCK}{_ZONE}",
     # The name of a set.
     rf"(?P<year>\d{{4}})(?P<month>\d\d)(?P<day>\d\d)t(?P<hour>\d\d)(?P<minute>\d\d)(?P<second>\d\d)?{_ZONE}",
     # What `date` prints, and the heads of mail and HTTP.
-    rf"[a-z]{{3}} {_MONTH} (?P<day>\d\d?) {_CLOCK} (?P<zone>\S+) (?P<year>\d{{4}})",
+    rf"[a-z]{{3}} {_MONTH} (?P<day>\d\d?) {_CLOCK} (?:(?P<zone>\S+) )?(?P<year>\d{{4}})",
     rf"(?:[a-z]{{3}},? )?(?P<day>\d\d?) {_MONTH} (?P<year>\d{{4}}),? {_CLOCK}{_ZONE}",
 )
 # Go prints the name of the zone after its offset.
@@ -95,7 +96,12 @@ def moment(value: object, option: str) -> int:
         raise InputError(f"{lead}: {cause}. Specify the time zone, as in {_A_TIME}.")
     month = _MONTHS.index(parts["month"]) + 1 if parts["month"] in _MONTHS else parts["month"]
     day = f"{parts['year']}-{month:0>2}-{parts['day']:0>2}"
-    clock = f"{parts['hour']:0>2}:{parts['minute']}:{parts['second']:0>2}"
+    hour = int(parts["hour"])
+    if parts.get("half"):
+        if not 1 <= hour <= 12:
+            raise InputError(f"{lead}: with AM or PM, the hour is from 1 to 12. Use a value such as {_A_TIME}.")
+        hour = hour % 12 + 12 * (parts["half"] == "p")
+    clock = f"{hour:02}:{parts['minute']}:{parts['second']:0>2}"
     offset = f"{zone['sign']}{zone['hours']:0>2}:{zone['minutes'] or '00'}" if zone["sign"] else "Z"
     try:
         whole = parse_datetime(f"{day}T{clock}{offset}").astimezone(datetime.timezone.utc)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from .._base.text import count, duration, moment, time_ranges
+from .._base.text import count, duration, moment, range_ends, time_ranges
 from .document import text
 from .overview import length, seconds
 
@@ -31,7 +31,7 @@ def is_notable(event: Json) -> bool:
 
 def period(span: Json) -> str:
     """`from` and `to` in UTC, to the second and without repeating the date."""
-    first, last = (moment(span[name]).removesuffix(" UTC") for name in ("from", "to"))
+    first, last = (moment(span[name]) for name in ("from", "to"))
     return first if first == last else f"{first} to {last.removeprefix(first[:11])}"
 
 
@@ -59,7 +59,7 @@ def window_row(entry: Json) -> Json:
     sets, window = count(entry["sets"], "backup set"), entry["continuous"]
     return {
         "account": entry["account"],
-        **{name: moment(entry[name]) for name in ("oldest", "newest")},
+        **{name: entry[name] for name in ("oldest", "newest")},
         "detail": f"{sets}. Any time from {window_summary(window)}" if window else f"{sets}. No continuous backup.",
     }
 
@@ -134,5 +134,5 @@ class _Axis:
         return f'<div class="lane"><b>{text(name)}</b>{track}</div>'
 
     def labels(self) -> str:
-        first, last = (text(moment(self._span[name]).removesuffix(" UTC")) for name in ("from", "to"))
+        first, last = map(text, range_ends(self._span))
         return f'<div class="lane"><b></b><small><span>{first}</span><span>{last}</span></small></div>'

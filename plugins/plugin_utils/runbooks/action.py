@@ -12,6 +12,7 @@ import json
 import os
 import typing as t
 
+import yaml
 from ansible import constants
 from ansible.module_utils.common import validation
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
@@ -227,7 +228,7 @@ def own_variables(verb: str, given: t.Any, options: t.Any) -> Json:
 
     `-e name=false` gives a text, and every text but the empty one would count as true.
     """
-    spec, found = plain(options), plain(given)
+    spec, found = plain(options), _with_config(verb, plain(given))
     found.update(read_options(spec, found, f"{verb}_").read)
     types = {name: one.get("type") for name, one in spec.items()}
     accounts = found.get(f"{verb}_accounts")
@@ -241,14 +242,35 @@ def own_variables(verb: str, given: t.Any, options: t.Any) -> Json:
     return {name.removeprefix(f"{verb}_"): value for name, value in found.items()}
 
 
-def refusal(verb: str, given: t.Any, options: t.Any, *, discovers: bool = False) -> str:
-    """What is wrong with the variables of a role; empty if nothing is. `discovers`: a directory adds accounts."""
-    arguments = read_options(plain(options), plain(given), f"{verb}_")
+def _with_config(verb: str, given: Json) -> Json:
+    """The variables with the fields of `-e restore_config=max_age=0`, whose values Ansible would leave as texts."""
+    name = f"{verb}_config"
+    if verb in restoring.WITH_DEFAULT and isinstance(text := given.get(name), str) and text:
+        with contextlib.suppress(TypeError, yaml.YAMLError):  # the refusal names it
+            if text.startswith("{"):
+                return {**given, name: yaml.safe_load(text)}
+            fields = validation.check_type_dict(text)
+            return {**given, name: {key: _field(key, value) for key, value in fields.items()}}
+    return given
+
+
+def _field(key: str, text: str) -> t.Any:
+    with contextlib.suppress(ValueError):
+        return [text] if key == "subjects" else json.loads(text)
+    return text
+
+
+def refusal(verb: str, given: t.Any, options: t.Any, *, discovers: bool = False, typed: t.Container[str] = ()) -> str:
+    """What is wrong with the variables of a role; empty if nothing is.
+
+    `discovers`: a directory adds accounts. `typed`: the variables on the command line.
+    """
+    arguments = read_options(plain(options), _with_config(verb, plain(given)), f"{verb}_")
     known = {name: value for name, value in arguments.read.items() if value is not None}
     errors = arguments.errors or ArgumentSpecValidator(plain(options)).validate(known).error_messages
     if errors:
         return " ".join(f"{error.rstrip('.')}." for error in errors)
-    if verb in restoring.WITH_DEFAULT and (contradiction := _contradiction(verb, given, options)):
+    if verb in restoring.WITH_DEFAULT and (contradiction := _contradiction(verb, given, options, typed)):
         return contradiction
     accounts, system = f"{verb}_accounts", f"{verb}_system"
     if verb in _NEED_ACCOUNTS and not (known.get(accounts) or discovers):
@@ -273,11 +295,13 @@ def refusal(verb: str, given: t.Any, options: t.Any, *, discovers: bool = False)
     return ""
 
 
-def _contradiction(verb: str, given: t.Any, options: t.Any) -> str:
+def _contradiction(verb: str, given: t.Any, options: t.Any, typed: t.Container[str]) -> str:
     """A refusal if `<verb>_options` and the variable of one of its keys have different values; else empty."""
     own = own_variables(verb, given, options)
     keys = own_variables(verb, {f"{verb}_{key}": one for key, one in (own.get("options") or {}).items()}, options)
-    for name, value in restoring.plain_options({**own, "verb": verb}).items():
+    # The dictionary has always overridden these, which may come from a default or a shared variable.
+    overridden = {name: own[name] for name in restoring.WITH_DEFAULT[verb] if f"{verb}_{name}" in typed}
+    for name, value in {**overridden, **restoring.plain_options({**own, "verb": verb})}.items():
         if keys.get(name) not in (None, value):
             return (
                 f"{verb}_{name} is {json.dumps(value)}, but {verb}_options sets {name} to {json.dumps(keys[name])}. "

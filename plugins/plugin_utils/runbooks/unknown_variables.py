@@ -9,13 +9,16 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+import importlib
 import re
 import typing as t
 
 from ansible.errors import AnsibleError
 from ansible.parsing.splitter import split_args
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
 
 from .engine import HARMLESS, VERBS
+from .shared import restoring
 from .synonyms import suggestion
 
 #: The variables that all runbooks share.
@@ -50,6 +53,26 @@ _LENIENT = tuple(
 _MAGIC = ("ansible_facts", "groups", "hostvars", "vars")
 # A harmless runbook only warns, but these rules say which backups are removed.
 _RETENTION = "backup_keep"
+# What the variables of the collection begin with.
+_OWNERS = (*VERBS, "jetstream", "natsops")
+_MODULES_PACKAGE = "ansible_collections.natsops.jetstream.plugins.module_utils._ansible"
+#: The modules with which each runbook changes streams or servers.
+_MODULES = {
+    "cluster_loss": ("account_restore",),
+    "evacuate": ("peer_evacuate",),
+    "node_loss": ("peer_evacuate", "peer_remove", "account_recover"),
+    "quorum_loss": ("meta_rescue", "peer_remove", "account_recover"),
+    "replace_disks": ("peer_evacuate",),
+    "restore": ("account_restore",),
+    "salvage": ("salvage", "peer_remove", "account_recover"),
+    "scale_down": ("peer_evacuate", "peer_remove"),
+    "site_failback": ("site_rejoin", "site_switch"),
+    "site_failover": ("site_failover",),
+    "site_setup": ("site_mirror",),
+    "site_switch": ("site_switch",),
+    "site_sync": ("site_sync",),
+    "state": ("account_apply",),
+}
 _NAME = re.compile(r"([\w-]+)=")
 
 
@@ -61,45 +84,85 @@ class Unknown:
     refusal: str
 
 
+@dataclasses.dataclass(frozen=True)
+class Extra:
+    """The names of the extra variables. `typed`: those that are not in a file, which can serve several runbooks.
+
+    `alone`: whether the command runs only this runbook's playbook, so that no task of the user can read them.
+    """
+
+    names: t.Collection[str] = ()
+    typed: t.Collection[str] = ()
+    alone: bool = False
+
+
 def unknown_variables(
     verb: str,
     options: t.Collection[str],
     variables: t.Mapping[str, t.Any],
-    typed: t.Collection[str],
+    extra: Extra,
     in_hooks: t.Collection[str] = (),
 ) -> Unknown:
-    """What to say about them.
-
-    `variables`: all of the task, not templated. `typed`: those of the command line. `in_hooks`: the words in hooks.
-    """
+    """What to say about them. `variables`: all of the task, not templated. `in_hooks`: the words in hooks."""
     known = [*options, *SHARED, *_LENIENT]
     # A survey has its answers in these, and a module calls a server a peer.
-    aliases = {*(f"{name}_text" for name in options), *([f"{verb}_peer"] if f"{verb}_server" in options else [])}
+    answers = {f"{name}_text" for name in options}.difference(() if variables.get("common_job") else extra.typed)
+    aliases = {*answers, *([f"{verb}_peer"] if f"{verb}_server" in options else [])}
     prefixes = tuple(f"{one}_" for one in VERBS)
     of_other_roles = [one for one in map(str, variables) if one.startswith(prefixes) and not _is_own(verb, one)]
     used = {*known, *in_hooks, *_used([*known, *of_other_roles], variables)}
+    lenient = {*_LENIENT, *(f"{verb}_{one}" for one in restoring.without_default(verb))}
     referenced = functools.cache(lambda: _referenced(variables))
     warnings: list[str] = []
     refusals: list[str] = []
     for name in sorted(map(str, variables.keys() - aliases - used)):
         prefix = verb if _is_own(verb, name) else "jetstream" if name.startswith("jetstream_") else ""
-        if not (prefix or name in typed or name.startswith("natsops_")) or _is_result(variables[name]):
+        if not (prefix or name in extra.names or name.startswith("natsops_")) or _is_result(variables[name]):
             continue
-        meant = _misspelt(name, known)
-        stops = meant and meant not in _LENIENT and (verb not in HARMLESS or meant.startswith(_RETENTION))
-        if prefix:
-            if not stops and _is_among(name, referenced()):
-                continue
-            # The meaning comes first: backup_include is two letters from backup_exclude.
-            nearest = suggestion(prefix, name.removeprefix(f"{prefix}_").lower(), known) or meant
-        elif not (nearest := meant or _without_prefix(verb, name, options, typed)):
+        meant = _misspelt(name, known) if prefix or name in extra.typed or name.startswith("natsops_") else ""
+        stops = bool(meant) and meant not in lenient and (verb not in HARMLESS or meant.startswith(_RETENTION))
+        advice = _advice_for_extra(verb, name, known, extra) if name in extra.names and not stops else ""
+        if not (prefix or meant or advice) or (not stops and _is_among(name, referenced())):
             continue
+        # Only these are surely meant for this run.
+        stops |= bool(advice) and verb not in HARMLESS and (prefix == verb or (extra.alone and name in extra.typed))
+        # The meaning comes first: backup_include is two letters from backup_exclude.
+        nearest = (prefix and suggestion(prefix, name.removeprefix(f"{prefix}_").lower(), known)) or meant
         owner = "collection" if prefix == "jetstream" else f"{verb} runbook"
         listed = "docs/setup.md#the-variables" if prefix == "jetstream" else f"roles/{verb}/README.md"
-        advice = f"Did you mean {nearest}?" if nearest else f"It is ignored. See {listed}."
+        advice = advice or (f"Did you mean {nearest}?" if nearest else f"It is ignored. See {listed}.")
         (refusals if stops else warnings).append(f"The {owner} has no variable {name}. {advice}")
     remedy = " Correct the name, or rename the variable if it is your own. Nothing was changed."
     return Unknown(warnings, " ".join(refusals) + remedy if refusals else "")
+
+
+def _advice_for_extra(verb: str, name: str, known: t.Collection[str], extra: Extra) -> str:
+    """What to do about an extra variable that names an option of the runbook or of its modules. Else empty."""
+    is_own = _is_own(verb, name)
+    owner = verb if is_own else next((one for one in _OWNERS if name.startswith(f"{one}_")), "")
+    if owner and not is_own and name not in extra.typed:
+        return ""
+    option = name.removeprefix(f"{owner}_").lower().replace("-", "_")
+    forms = (option, f"{option}s", option.removesuffix("s"), option.removesuffix("_text"))
+    meant = next((f"{verb}_{one}" for one in forms if f"{verb}_{one}" in known), "")
+    if is_own:
+        meant = meant or suggestion(verb, option, known) or _misspelt(name, known)
+    elif meant in extra.names:
+        return ""
+    if meant:
+        return f"Did you mean {meant}?"
+    if verb in HARMLESS or (owner and not is_own) or option not in _module_options(verb):
+        return ""
+    if option in CONNECTION:
+        return f"{option} is a connection option. Set it in jetstream_accounts or jetstream_system."
+    return f"The runbook does not pass {option} on to its modules. See roles/{verb}/README.md."
+
+
+def _module_options(verb: str) -> set[str]:
+    """Ansible compiles each import anew, so only a run with an unknown extra variable loads these."""
+    homes = (importlib.import_module(f"{_MODULES_PACKAGE}.{one}") for one in _MODULES[verb])
+    specs = (getattr(one, "argument_spec", ()) for home in homes for one in vars(home).values())
+    return {*CONNECTION, *(name for spec in specs if isinstance(spec, t.Mapping) for name in spec)}
 
 
 def _is_own(verb: str, name: str) -> bool:
@@ -122,8 +185,13 @@ def _referenced(variables: t.Mapping[str, t.Any]) -> set[str]:
     for host in variables.get("groups", {}).get("all", ()):
         with contextlib.suppress(AnsibleError):  # The variables of other hosts may be in a vault that is closed.
             scopes.append(variables["hostvars"].raw_get(host))
-    values = (value for scope in scopes for name, value in scope.items() if name not in _MAGIC)
+    values = (value for scope in scopes for name, value in scope.items() if not _is_builtin(str(name)))
     return _words([value for value in values if not _is_result(value)])
+
+
+def _is_builtin(name: str) -> bool:
+    """Whether Ansible or the shared role defines it. The templates of that role have words such as `accounts`."""
+    return name in _MAGIC or name in ("common_accounts", "common_options", "common_done")
 
 
 def _is_among(name: str, words: t.Collection[str]) -> bool:
@@ -166,14 +234,6 @@ def _slips(typed: str, known: str) -> int:
             row.append(min(ways))
         rows.append(row)
     return rows[-1][-1]
-
-
-def _without_prefix(verb: str, name: str, options: t.Collection[str], typed: t.Collection[str]) -> str:
-    """The variable that `-e before=…` or `-e restore_before=…` stands for, if the command does not have that too."""
-    if name not in typed:
-        return ""
-    meant = (f"{verb}_{name.removeprefix(f'{other}_')}" for other in VERBS)
-    return next((one for one in meant if one in options and one not in typed), "")
 
 
 def cut_values(verb: str, arguments: t.Iterable[str]) -> str:

@@ -156,7 +156,7 @@ def conclude(facts: Facts) -> Draft:
         evidence.append(f"{account}: backup set {newest[0]['set']} finished at {finished}.")
         if since := _unbroken_since(found, newest[0]["set"]):
             streams = count(len(since), "stream")
-            evidence.append(f"{account}: {streams} can be restored to any point in time since {moment(max(since))}.")
+            evidence.append(f"{account}: {streams} can be restored to any point in time since {max(since)}.")
     unchecked = [verdict.because(count(left, "backup"), "time limit reached")] if left else []
     _add_records(ran(facts.get("records")), results, bad, unchecked)
     report.update({"results": results, "evidence": evidence})

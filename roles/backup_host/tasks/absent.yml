@@ -19,5 +19,5 @@
   when: __backup_host_paths.launcher in __backup_host_created
 
 - name: Show what was kept
-  ansible.builtin.debug:
-    msg: Backups, reports, encryption keys and their owner, user {{ backup_host_user }}, are not removed.
+  natsops.jetstream.runbook_schedule:
+    show: Backups, reports, encryption keys and their owner, user {{ backup_host_user }}, are not removed.

@@ -60,8 +60,8 @@
         - __backup_host_retried.rc | default(1) != 0 or __backup_host_retried.stdout is not search('rescued=[1-9]')
 
     - name: Show the accounts that failed
-      ansible.builtin.debug:
-        msg: The jobs are installed, but SOME ACCOUNTS ARE NOT BACKED UP. {{ __backup_host_error }}
+      natsops.jetstream.runbook_schedule:
+        show: The jobs are installed, but SOME ACCOUNTS ARE NOT BACKED UP. {{ __backup_host_error }}
       vars:
         __backup_host_output: "{{ (__backup_host_switched.output | default(__backup_host_retried.stdout | default(''))).splitlines() }}"
       when: __backup_host_error is match('fatal')

@@ -78,8 +78,8 @@
   ansible.builtin.import_tasks: clean.yml
 
 - name: Show the accelerators that could not be installed
-  ansible.builtin.debug:
-    msg: >-
+  natsops.jetstream.runbook_schedule:
+    show: >-
       The optional library {{ item.item }} is not installed, so large jobs need more time or space. pip reported:
       {{ item.stderr_lines | select('match', 'ERROR') | list | first | default('exit status ' ~ item.rc) }}
   loop: "{{ __backup_host_accelerators.results | selectattr('rc', 'defined') | selectattr('rc') | list }}"
@@ -87,8 +87,8 @@
     label: "{{ item.item }}"
 
 - name: Show the scheduled jobs
-  ansible.builtin.debug:
-    msg: "{{ __backup_host_schedules + __backup_host_followers + __backup_host_plan.notices + ([] if __backup_host_booted else [__backup_host_idle]) }}"
+  natsops.jetstream.runbook_schedule:
+    show: "{{ __backup_host_schedules + __backup_host_followers + __backup_host_plan.notices + ([] if __backup_host_booted else [__backup_host_idle]) }}"
   vars:
     __backup_host_schedules: >-
       {{ __backup_host_timers | zip(__backup_host_plan.units | selectattr('kind', 'eq', 'timer') | map(attribute='schedule')) | map('join', ': ') | list }}

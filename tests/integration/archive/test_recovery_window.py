@@ -11,6 +11,7 @@ import os
 import resource
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import range_ends
 from prometheus_client.parser import text_string_to_metric_families
 
 from integration import rounds
@@ -257,7 +258,7 @@ def test_the_report_and_the_metrics_show_the_window_and_its_gaps(host, tmp_path)
     seconds = (parsed(gap["to"]) - parsed(gap["from"])).total_seconds()
     assert (metrics["gaps"], metrics["gap_seconds"]) == (1, pytest.approx(seconds, abs=0.001))
     for name in ("report.html", "report.md"):
-        assert f"{gap['from'][:19].replace('T', ' ')} UTC to" in (tmp_path / name).read_text()
+        assert " to ".join(range_ends(gap)) in (tmp_path / name).read_text()
 
 
 @pytest.mark.slow

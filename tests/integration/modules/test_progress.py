@@ -79,7 +79,6 @@ def playbook(directory: Path, server: Server, hosts: dict[str, dict[str, Any]], 
 SETTINGS = {
     "ANSIBLE_BECOME_ALLOW_SAME_USER": "true",
     "ANSIBLE_SSH_ARGS": "-o ControlMaster=no",
-    "PYTHONUNBUFFERED": "1",
 }
 
 
@@ -162,7 +161,6 @@ def test_lines_of_several_hosts_over_ssh_as_another_user_have_their_names(
         become = {"ansible_become": True, "ansible_become_method": "ansible.builtin.su"} if os.geteuid() == 0 else {}
         hosts = {"n1": sshd.variables, "n2": {**sshd.variables, **become}}
         command = [*playbook(tmp_path, stocked, hosts), "--forks", "10"]
-        # Otherwise Ansible keeps what it writes into a pipe until much has come together.
         run = Run(command, tmp_path, terminal=False, **SETTINGS)
         run.until(lambda output: all(f"{name}: {WAITING}" in output for name in hosts))
         release()

@@ -97,6 +97,50 @@ def test_runbooks_with_typed_variables(server, tmp_path):
     assert (done.code, counts(server)) == (0, {"2024": 1, "T[1]": 1}), done.output
 
 
+@pytest.mark.parametrize("verb", ["restore", "cluster_loss"])
+def test_options_of_a_restore_as_plain_variables(make_server, tmp_path, verb):
+    server = make_server()
+    rounds.create_stream(server, "S")
+    rounds.publish(server, "S.a", b"1")
+    rounds.publish(server, "S.b", b"2")
+    rounds.publish(server, "S.a", b"3", b"4")
+    accounts = [{"name": "APP", **server.connection()}]
+    runbooks = Runbooks(server, tmp_path, jetstream_accounts=accounts, jetstream_ignore_accounts=["OTHER"])
+    rounds.backup_account(server, runbooks.repository / "APP", sets=True)
+    rounds.delete(server, ["S"])
+    rounds.create_stream(server, "S")
+    other = "cluster_loss" if verb == "restore" else "restore"
+    refused = runbooks.run(verb, "-e", "until=3", "-e", f"{other}_subjects=S.a", **{f"{verb}_on_error": "stop"})
+    assert (refused.report["outcome"], counts(server)) == ("refused", {"S": 0})
+    assert refused.names(f"{verb}_until", f"{verb}_subjects", "on_error"), refused.output
+    # One option each comes from the command line, a file and the inventory. The confirmation needs neither of those.
+    (tmp_path / "hosts.yml").write_text(f"all: {{vars: {{{verb}_config: {{description: restored}}}}}}", "utf-8")
+    words = ("-i", "hosts.yml", "-e", f"{verb}_until=3", "-e", f"{verb}_streams=S")
+    conflict = {"restore_on_conflict": "replace", "cluster_loss_on_conflict": "replace_empty"}
+    planned = runbooks.run(verb, *words, **conflict, **{f"{verb}_options": {"subjects": "S.a,S.c"}})
+    (tmp_path / "hosts.yml").write_text("all:", "utf-8")
+    (tmp_path / f"{verb}.json").write_text(json.dumps(runbooks.variables()), "utf-8")
+    done = runbooks.paste(planned.report["next"][0])
+    assert [one.seq for one in oracle.dump(server, "S")] == [1, 3], done.output
+    assert oracle.request(server, "STREAM.INFO.S")["config"]["description"] == "restored"
+
+
+def test_the_recovery_window_is_restorable_as_printed(server, tmp_path):
+    runbooks = Runbooks(server, tmp_path)
+    for _set in range(2):
+        rounds.publish(server, "B.x", b"new")
+        rounds.backup_account(server, runbooks.repository / "APP", sets=True)
+    shown = runbooks.run("history")
+    (window,) = shown.report["details"]["recovery_window"]
+    for end, messages in (("oldest", 2), ("newest", 3)):
+        assert window[end] in shown.output
+        rounds.delete(server, ["B"])
+        done = runbooks.run(
+            "restore", "-e", f"restore_before={window[end]}", restore_account="APP", restore_streams="B"
+        )
+        assert (done.code, counts(server).get("B")) == (0, messages), done.output
+
+
 @pytest.mark.slow
 def test_durations_of_runbooks(server, tmp_path):
     runbooks = Runbooks(server, tmp_path)

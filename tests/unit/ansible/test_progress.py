@@ -10,6 +10,7 @@ import json
 import subprocess
 import threading
 import time
+import types
 from pathlib import Path
 from typing import Any
 
@@ -114,7 +115,14 @@ def test_without_a_file_nothing_is_written(meter: writing.Meter, tmp_path: Path)
     ("line", "text"),
     [
         (
-            {"rate": 10 * MIB, "bytes": [20 * MIB, 100 * MIB], "streams": [1, 3], "now": ["BIG"], "waiting": ""},
+            {
+                "rate": 10 * MIB,
+                "left": 8.0,
+                "bytes": [20 * MIB, 100 * MIB],
+                "streams": [1, 3],
+                "now": ["BIG"],
+                "waiting": "",
+            },
             "BIG: 20.0 MiB of 100 MiB (20 %), 10.0 MiB/s, 8.0 s left, 1 of 3 streams",
         ),
         (
@@ -136,6 +144,25 @@ def test_without_a_file_nothing_is_written(meter: writing.Meter, tmp_path: Path)
 )
 def test_the_sentence_of_a_line(line: dict[str, Any], text: str) -> None:
     assert reading.sentence(line) == text
+
+
+def test_an_estimate_waits_for_a_settled_rate(meter: writing.Meter, monkeypatch, tmp_path: Path) -> None:
+    now = [0.0]
+    monkeypatch.setattr(writing, "EVERY", 3600)
+    monkeypatch.setattr(writing, "time", types.SimpleNamespace(monotonic=lambda: now[0]))
+    meter.open(str(tmp_path / "progress"))
+    shown = []
+    with meter.stream("BIG", 600 * MIB):
+        # The server prepares its snapshot, sends a header, and gets up to speed. In the end, it is verified.
+        for size in [0] * 8 + [1024, 0, 0] + [10 * MIB] * 60 + [0] * 5:
+            now[0] += 1
+            meter.moved("BIG", size)
+            line = meter.line()
+            shown.append(" left" in reading.sentence(line))
+            if shown[-1]:
+                assert 0.9 < line["left"] / ((600 * MIB - line["bytes"][0]) / (10 * MIB)) < 1.5
+    meter.close()
+    assert (any(shown[:13]), all(shown[25:69]), any(shown[70:])) == (False, True, False)
 
 
 class Screen:

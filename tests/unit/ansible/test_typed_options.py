@@ -19,6 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.engine import VERBS
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.unknown_variables import (
     SHARED,
+    Extra,
     cut_values,
     unknown_variables,
 )
@@ -166,8 +167,8 @@ def test_brackets_are_a_glob_if_no_stream_has_them():
     assert [one for one in ("T1", "T2", "T3") if one in Selector(["T1", "T2", "T3"], ["T[1,2]"])] == ["T1", "T2"]
 
 
-def unknown(verb, variables, typed=()):
-    return unknown_variables(verb, role(verb), variables, typed)
+def unknown(verb, variables, typed=(), *, in_file=(), alone=True):
+    return unknown_variables(verb, role(verb), variables, Extra([*typed, *in_file], typed, alone))
 
 
 @pytest.mark.parametrize(
@@ -190,9 +191,8 @@ def test_a_near_miss_stops_a_change_of_data(verb, name, meant):
 @pytest.mark.parametrize(
     ("verb", "name", "meant"),
     [
-        ("restore", "restore_only_streams", "restore_streams"),
-        ("restore", "before", "restore_before"),
-        ("cluster_loss", "restore_before", "cluster_loss_before"),
+        ("backup", "streams", "backup_streams"),
+        ("history", "restore_account", "history_account"),
         ("backup", "backup_stream", "backup_streams"),
         ("assess", "assess_maxage", "assess_max_age"),
     ],
@@ -200,6 +200,48 @@ def test_a_near_miss_stops_a_change_of_data(verb, name, meant):
 def test_other_unknown_variables_are_named(verb, name, meant):
     found = unknown(verb, {name: "x"}, [name])
     assert (found.refusal, found.warnings) == ("", [Mentions(verb, name, meant)])
+
+
+@pytest.mark.parametrize(
+    ("verb", "name", "meant"),
+    [
+        ("restore", "until", "restore_until"),
+        ("restore", "stream", "restore_streams"),
+        ("restore", "restore_subject", "restore_subjects"),
+        ("restore", "restore_exclude_header", "restore_exclude_headers"),
+        ("restore", "restore_only_streams", "restore_streams"),
+        ("restore", "restore_streams_text", "restore_streams"),
+        ("restore", "natsops_streams", "restore_streams"),
+        ("restore", "jetstream_until", "restore_until"),
+        ("restore", "backup_path", "restore_path"),
+        ("restore", "restore_on_error", "does not pass on_error"),
+        ("restore", "servers", "jetstream_accounts"),
+        ("cluster_loss", "restore_before", "cluster_loss_before"),
+        ("cluster_loss", "restore_options", "cluster_loss_options"),
+        ("node_loss", "disk", "node_loss_disk"),
+    ],
+)
+def test_an_extra_variable_without_effect_stops_a_change_of_data(verb, name, meant):
+    assert unknown(verb, {name: "x"}, [name]).refusal == Mentions(name, meant)
+    # A file or a playbook can serve several runbooks, and its own tasks.
+    is_own = name.startswith(f"{verb}_")
+    assert bool(unknown(verb, {name: "x"}, [name], alone=False).refusal) == is_own
+    assert bool(unknown(verb, {name: "x"}, in_file=[name]).refusal) == (is_own and not name.endswith("_text"))
+    assert unknown(verb, {name: "x"}).refusal == ""
+    assert unknown(verb, {name: "x", "mine": f"{{{{ {name} }}}}"}, [name]).refusal == ""
+
+
+@pytest.mark.parametrize("verb", VERBS)
+def test_an_extra_variable_that_names_no_option_is_the_users(verb):
+    typed = {"stage": "prod", "ticket": "1", "ansible_user": "ops", "assess_sample_interval": "0"}
+    found = unknown(verb, typed, list(typed))
+    assert (found.refusal, found.warnings) == ("", [])
+
+
+def test_variables_for_several_runbooks_are_accepted():
+    both = {"backup_path": "/b", "restore_path": "/b"}
+    for found in (unknown("restore", both, list(both)), unknown("cluster_loss", both, in_file=list(both))):
+        assert (found.refusal, found.warnings) == ("", [])
 
 
 def test_the_users_own_variables_are_left_alone():

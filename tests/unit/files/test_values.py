@@ -11,6 +11,8 @@ import email.utils
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import values
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import range_ends
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import time_text
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -37,6 +39,10 @@ IN_UTC = [
     "%Y%m%dT%H%M%SZ",
     "%a %b %e %H:%M:%S UTC %Y",
     "%d %B %Y %X GMT",
+    # `date -u` in both orders of en_US, and systemd.
+    "%a %b %e %I:%M:%S %p UTC %Y",
+    "%a %d %b %Y %I:%M:%S %p UTC",
+    "%a %Y-%m-%d %H:%M:%S UTC",
 ]
 SECONDS = {"s": 1, "sec": 1, "m": 60, "min": 60, "Minutes": 60, "h": 3600, "H": 3600, "hours": 3600, "d": 86400}
 SECONDS |= {"day": 86400, "w": 604800, "mo": 2592000, "months": 2592000, "y": 31536000}
@@ -83,6 +89,13 @@ def test_a_moment_keeps_its_nanoseconds(when, rest, point):
     assert values.moment(f"{text[:19]}{point}{rest:09d}{text[19:]}", "until") == int(when.timestamp()) * 10**9 + rest
 
 
+@given(st.integers(10**18, 2 * 10**18), st.integers(0, 3 * 10**9))
+def test_the_printed_ends_of_a_range_lie_within_it(first, length):
+    ends = range_ends({"from": time_text(first), "to": time_text(first + length)})
+    start, end = (values.moment(one, "before") for one in ends)
+    assert first <= start <= end <= first + length < end + 10**9
+
+
 @given(st.lists(st.tuples(st.integers(0, 999), st.sampled_from(sorted(SECONDS))), min_size=1), SPACE, SPACE)
 def test_a_duration(parts, inside, between):
     text = between.join(f"{number}{inside}{unit}" for number, unit in parts)
@@ -125,7 +138,9 @@ def test_thousands_in_groups_are_the_number_or_an_error(number, between):
         (values.moment, "2026-12-26", "no time of day"),
         (values.moment, "20261226", "no time of day"),
         (values.moment, "2026-12-26 01:55 CET", r": CET .*offset"),
-        (values.moment, "2026-12-26 1:55 PM UTC", r": PM UTC .*offset"),
+        (values.moment, "2026-12-26 13:55 PM UTC", r"AM or PM.* 1 to 12"),
+        (values.moment, "Sat Dec 26 01:55:00 PM 2026", r"no time zone"),
+        (values.moment, "Sat 2026-12-26 13:55:00 AMT", r": AMT .*offset"),
         (values.moment, "01/02/2026 10:00 UTC", "day and month"),
         (values.moment, "2026-02-30 10:00 UTC", "out of range"),
         (values.duration, "6M", r"minutes .*months"),

@@ -494,7 +494,7 @@ def test_a_verification_counts_only_what_it_checked() -> None:
         "1 backup", "1 account", "full", "no damage", "Not checked: 1 backup", "time limit"
     )
     assert report["warnings"] == [Mentions("time limit", "1 backup", "next run")]
-    assert report["evidence"][1] == Mentions("APP", "1 stream", "2026-11-21 02:00:00 UTC")
+    assert report["evidence"][1] == Mentions("APP", "1 stream", "2026-11-21T02:00:00Z")
     assert verified({}, Host(backup_info={"sets": []}, runbook_accounts={}), accounts=[])["sentence"] == Mentions(
         "no backups", "/r"
     )

@@ -77,6 +77,22 @@ def test_two_values_for_one_option_are_refused(name, variable, same, other):
     assert (refused(same), refused(other)) == ("", Mentions(f"restore_{name}", "restore_options"))
 
 
+def test_the_dictionary_overrides_an_older_variable_unless_that_was_typed():
+    given = {"restore_safety_backup": "true", "restore_options": {"safety_backup": False}}
+    assert refusal("restore", given, options("restore")) == ""
+    assert refusal("restore", given, options("restore"), typed=given) == Mentions("restore_safety_backup")
+
+
+@pytest.mark.parametrize(
+    "text", ["max_age=0,subjects=old.>,sealed=false", "{max_age: 0, subjects: [old.>], sealed: no}"]
+)
+def test_the_fields_of_a_configuration_have_their_types(text):
+    assert refusal("restore", {"restore_config": text}, options("restore")) == ""
+    assert passed_on("restore", {"restore_config": text}) == {
+        "config": {"max_age": 0, "subjects": ["old.>"], "sealed": False}
+    }
+
+
 def test_a_command_repeats_the_options_as_plain_variables():
     chosen = {"until": 2, "subjects": ["a.>", "b.*"], "redeliver": False, "placement": {}}
     planned = {"A/B": {"set": "20261122T020000Z", "finished_at": "2026-11-22T02:00:01.5Z"}}
