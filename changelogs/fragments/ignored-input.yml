@@ -10,5 +10,5 @@ minor_changes:
 bugfixes:
   - The ends of a recovery window were rounded down, so ``restore_before`` rejected the first, and chose an older backup set for
     the last. ``history`` now prints ``oldest`` and ``newest`` as exact RFC 3339 times, and ranges are rounded inward.
-  - Progress appears at once when the output goes to a pipe or a file. It shows the remaining time only after the transfer rate
-    has settled.
+  - The progress of a runbook appears at once when the output goes to a pipe or a file.
+  - Progress shows the remaining time only after the transfer rate has settled.

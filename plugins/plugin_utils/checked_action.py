@@ -16,7 +16,8 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.delegation impor
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import Json, ModuleAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.terminal import flush_each_line
 
-# Only this import happens in Ansible's main process. The actions run in its workers.
+# Ansible's main process imports the actions of a runbook, and its workers run them. It does not import an action that
+# meta/runtime.yml routes a module to, so a playbook of the user needs PYTHONUNBUFFERED.
 flush_each_line()
 
 

@@ -59,6 +59,23 @@ def test_commands_within_sentences_and_tables_are_right() -> None:
         assert playbooks.faults(shlex.split(command), (ROOT / page).parent) == [], f"{page}: {command}"
 
 
+def test_no_example_needs_json_for_a_list_of_names() -> None:
+    for page in blocks.pages():
+        assert re.findall(r"""-e ['"]?\{.*"\w+": ?\[.*""", page.read_text(encoding="utf-8")) == [], page
+
+
+def test_the_manual_recommends_the_same_settings_everywhere() -> None:
+    def settings(text: str) -> set[tuple[str, str]]:
+        return set(re.findall(r"(?:^|ansible_)(\w+) ?= ?(true|false|yaml)\b", text.lower(), re.MULTILINE))
+
+    (setup,) = (one.text for one in blocks.blocks("ini") if one.page == "docs/setup.md")
+    assert settings(blocks.block("README.md", "export ANSIBLE_").text) == settings(setup)
+    # These have an inventory.
+    others = [one.text for one in blocks.blocks("ini") if one.page == "docs/tutorial.md"]
+    for text in (*others, *(path.read_text(encoding="utf-8") for path in ROOT.glob("examples/*/ansible.cfg"))):
+        assert settings(text) == {one for one in settings(setup) if not one[0].endswith("_warning")}
+
+
 def test_variables_exist() -> None:
     roles = [path.name for path in (ROOT / "roles").iterdir() if path.name != "common"]
     known = playbooks.shared().union(*(playbooks.options(role) for role in roles))

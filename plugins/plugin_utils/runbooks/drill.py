@@ -236,7 +236,7 @@ def _detail(one: DrilledStream) -> str:
         return "; ".join(f"{each['id']} ({each['place']}): {each['message']}" for each in one["problems"][:2])
     held = text.contents(one["messages"], one["consumers"])
     if one.get("moment"):
-        return f"{held}, as of {text.moment(one['moment'])}"
+        return f"{held}, as of {one['moment']}"
     return f"{held}, backup age {_age(one['age'])}"
 
 

@@ -10,6 +10,7 @@ import re
 import shlex
 import signal
 import subprocess
+import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -18,6 +19,7 @@ import pytest
 
 from guides.blocks import ROOT
 from servers import nats_server
+from servers.ansible import playbook_environment
 from servers.binaries import nats_cli
 from servers.process import free_ports
 from tools import checkout, cores, pythons
@@ -53,10 +55,10 @@ def committed(source: Path) -> Path:
     return source
 
 
-def programs(folder: Path, port: int, python: str) -> str:
+def programs(folder: Path, port: int, python: Path) -> str:
     """A PATH with this Python, the two programs that README.md asks for, and the system's own."""
     folder.mkdir()
-    for name, program in (("python3", pythons.obtain(python)), ("nats", nats_cli())):
+    for name, program in (("python3", python), ("nats", nats_cli())):
         (folder / name).symlink_to(program)
     # The default port may belong to a real server.
     server = folder / "nats-server"
@@ -70,6 +72,26 @@ def scratch() -> Iterator[str]:
     """A temporary directory with a short path."""
     with tempfile.TemporaryDirectory(prefix="q") as directory:
         yield directory
+
+
+def test_the_first_backup_is_short(tmp_path: Path, scratch: str) -> None:
+    """Both streams count, with the two lines of ansible-core 2.22.1's own warning about DSA."""
+    (port,) = free_ports(1)
+    start, settings, runs = scripts("A first backup")
+    # The test's own settings would hide two warnings.
+    environment = {name: one for name, one in playbook_environment(tmp_path).items() if not name.endswith("_WARNING")}
+    environment["PATH"] = (
+        f"{Path(sys.executable).parent}{os.pathsep}{programs(tmp_path / 'bin', port, Path(sys.executable))}"
+    )
+    environment |= {"NATS_URL": f"nats://127.0.0.1:{port}", "XDG_CONFIG_HOME": str(tmp_path), "TMPDIR": scratch}
+    first, claimed = runs.splitlines()[:2]
+    script = f"set -e\ntrap 'kill $!' EXIT\n{start}{settings}{first} > printed 2>&1"
+    subprocess.run(["bash", "-c", script], cwd=tmp_path, env=environment, stdin=subprocess.DEVNULL, check=True)
+    lines = (tmp_path / "printed").read_text(encoding="utf-8").splitlines()
+    assert claimed.removeprefix("# ") in lines
+    assert sum(bool(one) for one in lines) <= 15, lines
+    # Ansible puts an empty line before each heading, and after the recap.
+    assert lines.count("") <= 7, lines
 
 
 @pytest.mark.timeout(900)
@@ -88,7 +110,7 @@ def quick_start(tmp_path: Path, scratch: str, python: str, constraints: str) -> 
     # How pip reaches its index is a matter of the machine.
     environment = {name: value for name, value in os.environ.items() if name.startswith("PIP_")} | {
         "HOME": str(home),
-        "PATH": programs(tmp_path / "bin", port, python),
+        "PATH": programs(tmp_path / "bin", port, pythons.obtain(python)),
         "NATS_URL": f"nats://127.0.0.1:{port}",
         "NATSOPS_SAFETY_PATH": str(tmp_path / "safety"),
         "LC_ALL": "C.UTF-8",

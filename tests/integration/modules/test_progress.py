@@ -79,6 +79,7 @@ def playbook(directory: Path, server: Server, hosts: dict[str, dict[str, Any]], 
 SETTINGS = {
     "ANSIBLE_BECOME_ALLOW_SAME_USER": "true",
     "ANSIBLE_SSH_ARGS": "-o ControlMaster=no",
+    "PYTHONUNBUFFERED": "1",
 }
 
 
@@ -121,6 +122,18 @@ class Run:
         return self.output
 
 
+def test_a_runbook_shows_its_progress_in_a_pipe_at_once(
+    stocked: Server, release: Callable[[], None], tmp_path: Path
+) -> None:
+    variables = {"backup_path": str(tmp_path / "backups"), "backup_lock": "kv", "backup_lock_wait": 60}
+    given = json.dumps({**variables, "jetstream_accounts": [{"name": "APP", **stocked.connection()}]})
+    command = [sys.executable, "-m", "ansible", "playbook", "natsops.jetstream.backup", "-e", given]
+    run = Run(command, tmp_path, NATS_URL=stocked.url, ANSIBLE_DISPLAY_OK_HOSTS="false")
+    run.until(lambda output: WAITING in output)
+    release()
+    assert "backup: done" in run.end()
+
+
 def read_if_there(path: Path) -> str:
     """Return the text of a file that another test may delete now."""
     try:
@@ -161,6 +174,7 @@ def test_lines_of_several_hosts_over_ssh_as_another_user_have_their_names(
         become = {"ansible_become": True, "ansible_become_method": "ansible.builtin.su"} if os.geteuid() == 0 else {}
         hosts = {"n1": sshd.variables, "n2": {**sshd.variables, **become}}
         command = [*playbook(tmp_path, stocked, hosts), "--forks", "10"]
+        # Otherwise Ansible keeps what it writes into a pipe until much has come together.
         run = Run(command, tmp_path, terminal=False, **SETTINGS)
         run.until(lambda output: all(f"{name}: {WAITING}" in output for name in hosts))
         release()
