@@ -241,6 +241,13 @@ class _Context:
         delivered = {peer: view.delivered for peer, view in views.items()}
         group, source = self.group({peer: (view.replicas, view.group) for peer, view in views.items()}, delivered)
         best = views[source]
+        # A purge moves only the leader's position. Its followers get that with the next delivery, and lack nothing.
+        level = {peer for peer, view in views.items() if group.leader and view.deliveries == best.deliveries}
+        replicas = (
+            dataclasses.replace(one, last_seq=best.delivered) if one.peer in level and one.current else one
+            for one in group.replicas
+        )
+        group = dataclasses.replace(group, replicas=tuple(replicas))
         details = best.delivered, best.ack_floor, best.declared, best.config, best.created
         progress = None if best.group.cluster and not best.group.leader else best.progress
         return Consumer(account, stream, best.name, best.durable, group, *details, progress)

@@ -34,6 +34,7 @@ class ConsumerView(t.NamedTuple):
     config: Json | None = None
     created: str = ""
     progress: Durable | None = None
+    deliveries: int = 0
 
 
 class SilentOrigin(t.NamedTuple):
@@ -139,6 +140,7 @@ def _consumer_view(raw: Json, stream: Json) -> ConsumerView:
         config if durable else None,
         raw.get("created") or "",
         Durable.of(raw) if durable else None,
+        int((raw.get("delivered") or {}).get("consumer_seq") or 0),
     )
 
 
