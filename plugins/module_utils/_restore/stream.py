@@ -52,6 +52,9 @@ async def restore_stream(
     `deleted`: the stream that the caller has deleted for this restore.
     Raises on failure. If a stream was to be replaced, the error's `values` have `now`, `lost` and `safety_backup`.
     """
+    if options.stream and backup.mirrors(options.stream):
+        # The origin is recovered from its mirror, which stays and keeps its own consumers.
+        backup = dataclasses.replace(backup, fitted=(), redefined=True)
     directory = await in_thread(lambda _stop: options.safety(session.account, options.stream or backup.stream))
     replaced, turn = deleted or ReplacedStream(session, backup, options), slot or asyncio.Lock()
     replaced.continue_with(backup, options)

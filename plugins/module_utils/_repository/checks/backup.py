@@ -184,6 +184,11 @@ class Backup:
         """The time of the last message that can be in the archive, in nanoseconds since 1970."""
         return max(parse_ns(state.last_ts or ZERO) for state in self._ends)
 
+    def mirrors(self, stream: str) -> bool:
+        """Whether it is the backup of a mirror of this stream, and so has that stream's sequences and times."""
+        mirror = self.config.get("mirror") or {}
+        return stream != self.stream and mirror.get("name") == stream and not mirror.get("external")
+
     def suspected(self, found: Suspicion | None) -> Backup:
         """The backup with a suspicion that arose when its messages were read. An earlier one stays."""
         if found is None or self.suspicion is not None:

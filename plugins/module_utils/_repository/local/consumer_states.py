@@ -114,7 +114,7 @@ def keeping_given_up(consumer: Consumer, *, marks: bool) -> Consumer:
 
 def records_at(snapshot: Snapshot, backup: Backup) -> dict[str, ConsumerRecord]:
     """The records of the consumers at the recovery point of `snapshot`, by name."""
-    earlier = getattr(snapshot, "records", None)
+    earlier = None if backup.fitted == () else getattr(snapshot, "records", None)
     return {one.name: one for one in (backup.consumers if earlier is None else map(ConsumerRecord.load, earlier))}
 
 

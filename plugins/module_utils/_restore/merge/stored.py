@@ -12,6 +12,7 @@ import dataclasses
 import typing as t
 
 from ..._base.files import UnreadableError
+from ..._base.times import format_ns
 from ..._nats.model import Json, StreamState
 from ..._nats.unfinished import application_consumer
 from ..._repository.checks.backup import Backup
@@ -119,6 +120,21 @@ class Stored:
         made.selection = dataclasses.replace(self.selection, since_seq=since, until_seq=until)
         made.consumers = tuple(map(consumer, self.consumers))
         return made
+
+    def end_at_until(self, stop: Stop) -> None:
+        """Drop what comes after `until`. A mirror can go on there with the messages of a recreated origin."""
+        cut, inner = self._given.before_end, self.snapshot.edit
+        last, time = max((batch.stamp(-1) for batch in map(cut, self.batches(stop)) if batch), default=(0, 0))
+        if not 0 < last < self.backup.up_to:
+            return
+        end = {"last_seq": last, "last_ts": format_ns(time)}
+        self.stated, self._between = None, None
+        self.backup = dataclasses.replace(self.backup, state=self.backup.state.replace(**end), report=None)
+        self.snapshot = dataclasses.replace(
+            self.snapshot,
+            state=self.snapshot.state.replace(**end),
+            edit=lambda batch: cut(inner(batch) if inner else batch),
+        )
 
     def uncovered(self, held: Ranges, last: int) -> Ranges:
         """The sequences up to `last` that came after the backup. `held`: those of its messages."""

@@ -153,9 +153,12 @@ async def continue_after_restore(
             cause, outcome = "continues", f"Sourcing resumes with new messages: opt_start_seq is now {last + 1}."
         else:
             cause = "will_miss"
-            outcome = (
-                f"{follower.info.name} will miss new messages up to sequence {follower.last}. Restore it from "
-                "the same backup with on_conflict: replace, or delete and recreate it to copy all messages again."
+            outcome = f"{follower.info.name} will miss new messages up to sequence {follower.last}. "
+            if not follower.keys:
+                outcome += "It may have the only copy of the missing ones. To recover them, run the assess runbook. "
+            outcome += (
+                "To discard its newer messages, restore it from the same backup with on_conflict: replace, or delete "
+                "and recreate it."
             )
         warnings.append(went_back(f"{ahead} {outcome}", cause=cause, sequences=(last + 1, follower.last)))
     return warnings
