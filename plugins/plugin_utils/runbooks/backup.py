@@ -10,7 +10,7 @@ import glob
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import values
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
@@ -133,6 +133,7 @@ class Decision(BaseDecision, total=False):
     labels: list[str]
     #: By account.
     given_up: dict[str, list[str]]
+    streams: dict[str, list[str]]
     exclude: dict[str, list[str]]
     keep: dict[str, Keep]
     #: Each place that gets backups, with each account.
@@ -154,7 +155,8 @@ class Facts(BaseFacts, total=False):
     emptied: list[str]
     given_up: list[str]
     shard_hosts: list[str]
-    streams: list[str]
+    #: By account.
+    streams: dict[str, list[str]]
     exclude: list[str]
     shard_host: str
     run: str
@@ -186,7 +188,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     own = _read_variables(own, facts)
     asked = [*own["emptied"], *(str(one).rpartition(" > ")[0] for one in own["given_up"])]
     facts["called"] = sets_for_names(ask, own, asked, names)
-    decision: Decision = {**decide(facts), "record_in": [], "with_streams": {}}
+    facts["streams"] = streams = _streams_by_account(own["streams"], names)
+    decision: Decision = {**decide(facts), "record_in": [], "with_streams": {}, "streams": streams}
+    facts["accounts"] = names = list(streams)
     rules = {**{str(one["dest"]): one.get("keep") for one in own["copies"]}, facts["repository"]: facts["keep"]}
     decision["keep_records"] = {place: keep for place, keep in rules.items() if keep}
     if own["system"]:
@@ -197,7 +201,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         if seen.get("stray_copies") or seen.get("differing_replicas") or seen.get("unloadable_streams"):
             add_logins(ask, own, seen)
             facts["cluster"]["logins"] = seen.get("logins") or []
-        facts.update({"streams": own["streams"], "exclude": own["exclude"], "saved_in": strays.place(own)})
+        facts.update({"exclude": own["exclude"], "saved_in": strays.place(own)})
         if seen.get("scope") == "cluster":
             decision["record_in"] = [facts["repository"], *facts.get("others", ())]
             decision["with_streams"] = coverage.with_streams(seen)
@@ -206,6 +210,16 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     # The last backup can already be from the incomplete leader.
     decision["unpruned"] = sorted(left_out)
     return {**decision, "into": into, "exclude": {name: [*own["exclude"], *left_out.get(name, ())] for name in names}}
+
+
+def _streams_by_account(entries: t.Sequence[str], accounts: t.Sequence[str]) -> dict[str, list[str]]:
+    """The entries of backup_streams for each account that any applies to. Raises InputError."""
+    parts = [[part.strip() for part in str(one).rpartition(">")] for one in entries]
+    for account, arrow, _stream in parts:
+        if arrow:
+            one_of(account, accounts, "an account in backup_streams")
+    found = {name: [stream for account, arrow, stream in parts if not arrow or account == name] for name in accounts}
+    return {name: own for name, own in found.items() if own or not entries}
 
 
 def check_variables(own: Variables) -> None:
@@ -322,7 +336,7 @@ def decide(facts: Facts) -> Decision:
             "reason": "",
             "effect": f"{repository}/{account_directory_name(one)}, retention: {kept[one]}",
         }
-        for one in accounts
+        for one in facts.get("streams", accounts)
     ]
     for place in facts.get("places") or ():
         plan.append({"step": "copy to", "object": place, "reason": "", "effect": "copies missing backup sets"})
@@ -344,7 +358,7 @@ def _selected(
         for one in ran(facts.get("cluster")).get(result) or ()
         for account in facts["accounts"]
         if (logins.get(account) or account) in (one["account"], one["account_id"])
-        and one["stream"] in Selector([one["stream"]], facts["streams"], facts["exclude"])
+        and one["stream"] in Selector([one["stream"]], facts["streams"].get(account, ()), facts["exclude"])
     ]
 
 

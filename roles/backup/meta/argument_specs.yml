@@ -51,6 +51,7 @@ argument_specs:
       backup_streams:
         description:
           - Streams to include in every account, as names or glob patterns.
+          - An entry such as V(APP>ORDERS) applies to one account. The run skips an account to which no entry applies.
         type: list
         elements: str
         default: ["*"]

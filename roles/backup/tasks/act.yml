@@ -3,7 +3,7 @@
   natsops.jetstream.jetstream_account_backup:
     path: "{{ __backup_into.0 | regex_replace('/+$', '') }}/{{ __backup_account | natsops.jetstream.directory }}"
     sets: true
-    streams: "{{ backup_streams }}"
+    streams: "{{ __common_plan.decision.streams[__backup_account] }}"
     exclude: "{{ __common_plan.decision.exclude[__backup_account] }}"
     verify: "{{ backup_verify }}"
     parallel: "{{ backup_parallel }}"
