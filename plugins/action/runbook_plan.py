@@ -86,7 +86,7 @@ class ActionModule(HostsAction):
                 wrong, problems = ("", [str(exc)]) if verb in engine.HARMLESS and own["accounts"] else (str(exc), [])
         own, result["discovered"] = credentials_dir.extend(own, found), found
         if wrong or unresolved:
-            plan: engine.Plan = {"facts": {}, "decision": engine.refused(verb, wrong or unresolved), "act": False}
+            plan: engine.Plan = {"facts": {}, "decision": engine.refused(wrong or unresolved), "act": False}
         else:
             plan = engine.plan(verb, own, self.asking(task_vars), check_mode=bool(self._task.check_mode))
             plan["problems"] += problems

@@ -20,9 +20,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host import notified
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine, failures
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine, failures, next_steps
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import RunbookAction
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import call_of, complete
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import call_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     Json,
     Report,
@@ -64,7 +64,8 @@ class ActionModule(RunbookAction):
         if job == "approved" and not check:
             failures.refuse_unconfirmed(report, plan["decision"])
         call = call_of(verb, task_vars, plain(plan["paths"]))
-        report = complete(report, call)
+        report = next_steps.completed(report, call)
+        causes = report.pop("causes", [])
 
         stem, warnings = "", list[str]()
         if not check:
@@ -82,8 +83,10 @@ class ActionModule(RunbookAction):
                 warnings += texts(done.get("warnings"))
                 if done.get("fatal"):
                     failures.fail(report, [done["msg"]])
+                    next_steps.add_rerun(report, call)
                     stem = stem and self._save(report, stem, {}, task_vars)
 
+        next_steps.add_rerun(report, call)  # also if the run has failed only because its report cannot be written
         host = several_hosts(task_vars)  # runbook_result puts it before each line
         width = table_width() - (len(f"{host}: ") if host else 0)
         file = f"{stem}.json" if stem else ""
@@ -102,7 +105,7 @@ class ActionModule(RunbookAction):
             },
             content=report,
             # The files of a job may vanish with it, and approvers have only its output.
-            lines=terminal(report, f"{stem}.md" if stem else "", unabridged=bool(job), width=width),
+            lines=terminal({**report, "causes": causes}, stem and f"{stem}.md", unabridged=bool(job), width=width),
             host_unreachable=self.host_unreachable or unreachable,
             ansible_stats={"data": {f"natsops_{verb}": {**outcome, **stats}}, "per_host": False, "aggregate": False},
             _ansible_verbose_override=True,

@@ -290,7 +290,7 @@ streams:
     - All streams that have a live replica. Each has C(leader), C(live_replicas), C(needed) (the quorum), C(has_quorum),
       C(whole) (fully replicated), C(consumers) and its replicas. Each replica reports its own C(last_seq) and
       C(messages).
-    - With the system account, each stream and durable consumer also has its C(config) and C(created).
+    - Each stream also has its C(config) and C(created). With the system account, so has each durable consumer.
     - With account credentials, a memory stream also has the C(version) of its server.
     - C(merged_at) is the time at which a backup was merged into the stream. It requires that backup's repository in
       O(backups) or O(place).

@@ -278,6 +278,7 @@ async def _of_account(
         view = stream_view(account, raw)
         views.append(view)
         head = {"account": account, "stream": view.name, "messages": view.messages, "last_seq": view.last_seq}
+        head.update({name: getattr(view, name) for name in ("first_seq", "first_ts", "last_ts", "created", "config")})
         if stream.config.get("storage") == "memory":
             await api.ask_leaders([stream])
             head.update(storage="memory", version=str(api.line_of(stream)))

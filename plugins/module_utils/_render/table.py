@@ -27,7 +27,8 @@ _UNBROKEN = {
     "number": re.compile(r".+"),
     "names": re.compile(r"\S.*?(?:,(?= )|(?= and \d+ more$)|$)"),
     "text": re.compile(
-        rf"\(?(?:{_PROGRAMS}) .*?(?:[.,](?= )|$)|(?:{_QUOTED}| [>@] |(?<=\d) (?=(?:[KMGT]iB|B|s|min|h|UTC)\b)|\S)+"
+        rf"\(?(?:{_PROGRAMS}) (?:(?<= )'[^']*'|.)*?(?:[.,](?= )|$)"
+        rf"|(?:{_QUOTED}| [>@] |(?<=\d) (?=(?:[KMGT]iB|B|s|min|h|UTC)\b)|\S)+"
     ),
 }
 
@@ -63,6 +64,12 @@ def table(columns: t.Sequence[Column], rows: t.Sequence[t.Sequence[str]], width:
         if stacked:
             lines += [" " * 2 * _GAP + line for line in _wrapped(row[-1], width - 2 * _GAP)]
     return lines
+
+
+def paragraph(text: str, width: int = WIDTH) -> list[str]:
+    """The text as indented lines. Those that continue it are indented further."""
+    lines = _wrapped(_UNBROKEN["text"].findall(text), width - 2 * _GAP)
+    return [" " * _GAP * (2 if at else 1) + line for at, line in enumerate(lines)]
 
 
 def before_command(text: str) -> str:

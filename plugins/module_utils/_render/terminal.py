@@ -12,19 +12,29 @@ import typing as t
 from .._base import text
 from .._base.text import shown
 from .report import DETAILS, NO_OBJECT, TABLES, Json, about_names, as_text, detail_rows, only_perhaps
-from .table import WIDTH, Column, before_command, table
+from .table import WIDTH, Column, before_command, paragraph, table
 
 #: The most rows of a table on a terminal, and the most warnings or facts. A plan has a limit of its own.
 MOST_ROWS = 20
 MOST_STEPS = 60
 _LONGEST_TEXT = 720
-_MOST_COMMANDS = 4
+_MOST_COMMANDS = 8
 _LONGEST_COMMAND = 4000
 _OMITTED_COMMAND = "(this command is too long for a terminal; copy it from the report)"
 #: The statuses of results that are findings.
 _FINDINGS = ("critical", "warning")
 _BAD = ("failed", "lost", "missing", "refused", "different", "invalid")
 _OBJECT, _REASON, _DETAIL = Column("object", "names"), Column("reason", "text"), Column("detail", "text")
+
+
+class Cause(t.NamedTuple):
+    """Findings with one cause. `code`: that of the finding which names it. `lines`: what was seen, and its effects."""
+
+    severity: str
+    code: str
+    title: str
+    lines: t.Sequence[str]
+    remedy: str
 
 
 class _Row(t.NamedTuple):
@@ -45,11 +55,20 @@ class _Section(t.NamedTuple):
 def terminal(
     report: t.Mapping[str, t.Any], place: str = "", *, unabridged: bool = False, width: int = WIDTH
 ) -> list[str]:
-    """Tables with the worst first, then warnings and commands, and the summary last. `place`: where the report is."""
+    """Tables with the worst first, then warnings and commands, and the summary last. `place`: where the report is.
+
+    A report with `causes` shows them instead of its tables, or after them if `unabridged`.
+    """
     lines: list[str] = []
-    for section in _sections(report):
+    causes = [Cause(*one) for one in report.get("causes") or ()]
+    for section in _sections(report) if unabridged or not causes else ():
         rows, omitted = _selected(section.rows, None if unabridged else section.most)
         lines += [f"{section.title}:", *table(section.columns, rows, width), *omitted, ""]
+    for cause in causes:
+        severity = "CRITICAL" if cause.severity == "critical" else "WARNING"
+        parts = [*cause.lines, *([f"Remedy: {cause.remedy}"] if cause.remedy else ())]
+        lines.append(_cut(f"{severity}: {cause.title} [{cause.code}]"))
+        lines += [*(line for part in parts for line in paragraph(_cut(part), width)), ""]
     return _with_ending(lines, report, place, None if unabridged else MOST_ROWS)
 
 

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import json
+import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
@@ -21,14 +22,17 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.values import entries
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, finish, run
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import POSSIBLE_LOSSES
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import (
+    CERTAIN_LOSSES,
+    POSSIBLE_LOSSES,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import NO_OBJECT
 
 from . import site_status
 from .report import Draft, Json, ResultEntry, module_warnings, result_entry, sentence_of
-from .shared import cluster, comparison, given_up, loss, open_losses, pods, routes, strays, verdict
+from .shared import causes, cluster, comparison, given_up, loss, mirrors, open_losses, pods, routes, strays, verdict
 from .shared.accounts import directory_ids, index_of, of_cluster
 from .shared.facts import BaseDecision, ClusterFacts
 from .shared.modules import BACKUP_INFO, BACKUP_REPORT, CLUSTER_INFO, Ask, checked, has_failed, ran
@@ -99,6 +103,7 @@ class Facts(ClusterFacts, total=False):
     ignore_accounts: list[str]
     overview: Overview
     simulations: list[SimulatedLoss]
+    recoveries: list[mirrors.Recovery]
     #: All accepted losses, and those that this run accepts.
     given_up: list[str]
     accepts: list[str]
@@ -142,6 +147,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if facts["backups"].get("backups"):
         options.update(comparison.backups_in(own))
     options.update(sample_interval=own["sample_interval"], accounts=own["accounts"])
+    asked = time.time()
     facts["cluster"], left_out = _cluster(ask, options)
     facts["unchecked"] += left_out
     if has_failed(ran(facts.get("overview"))):
@@ -149,6 +155,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         facts["unchecked"].append(verdict.not_checked("the older backup sets", why))
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "in_store": bool(store_options(own))})
     facts.update({"pictured": options["last_picture"], "given_up": options["given_up"], "accepts": own["given_up"]})
+    facts["recoveries"] = mirrors.look(ask, own, facts, int((asked + facts["cluster"].get("clock_offset", 0)) * 1e9))
     if own.get("kubernetes"):
         try:
             facts["kubernetes"] = StatefulSet(ask, own).look()
@@ -202,7 +209,7 @@ def decide(facts: Facts) -> Decision:
     """The findings about the cluster and its backups."""
     picture = ran(facts.get("cluster"))
     found: list[Finding] = [
-        *map(_keeping_backups, picture.get("findings") or ()),
+        *mirrors.with_mirrors(map(_keeping_backups, picture.get("findings") or ()), facts.get("recoveries", ())),
         *_backup_findings(facts, picture),
         *_loss_findings(facts),
     ]
@@ -507,6 +514,8 @@ def conclude(facts: Facts) -> Draft:
     if all(one["id"] != _QUORUM_LOST for one in found):
         report["next"][:0] = strays.steps(cluster.get("stray_copies") or (), str(facts.get("saved_in")))
         report["next"][:0] = strays.repairs(cluster.get("unloadable_streams") or ())
+    if report["results"] and not report["next"]:
+        report["next"] = ["# No runbook fixes this. Apply the remedy, then check again:", run("assess", {})]
     report["streams"] = _streams(facts, cluster)
     report["details"] = {"findings": found, "status": decision["status"], "only_on_dead": cluster.get("only_on_dead")}
     unproven = _unproven(facts, cluster)
@@ -526,13 +535,18 @@ def conclude(facts: Facts) -> Draft:
             ]
         ) + open_losses.describe_unproven(unproven)
     else:
-        first = found[0]
+        of_mirrors = {one["origin"]: one["detail"] for one in facts.get("recoveries", ())}
+        report["causes"], outage, rest = causes.group(facts, found, of_mirrors)
         numbers = " and ".join(count(number, _NOUNS[word]) for word, number in counts.items() if number)
-        report["sentence"] = (
-            f"{numbers}. Most severe: {verdict.named(first['id'], first['objects'])}. {first['detail']}"
-        )
+        if outage:
+            report["sentence"] = f"{outage.title}. {_unavailable(cluster)}{numbers}."
+            rest += [one for one in found if one["id"] == "dead_server_holdings_unknown"]
+        else:
+            first, *rest = rest
+            named = verdict.named(first["id"], first["objects"])
+            report["sentence"] = f"{numbers}. Most severe: {named}. {first['detail']}"
         # A simulated loss has not happened.
-        rest = [one for one in found[1:] if one["id"] != "loss_simulated"]
+        rest = [one for one in rest if one["id"] != "loss_simulated"]
         if any(one["id"] == "no_backups" for one in rest) and (why := loss.unreadable(ran(facts.get("backups")))):
             rest = [*(one for one in rest if one["id"] != "no_backups"), verdict.not_checked("the backups", why)]
         verdict.close(report, rest)
@@ -541,6 +555,13 @@ def conclude(facts: Facts) -> Draft:
         report.update({"failure": report["sentence"], "acted": True})
     report["outcome"] = "nothing_to_do" if decision["status"] == "ok" else "done"
     return report
+
+
+def _unavailable(picture: Picture) -> str:
+    """A sentence about the streams and consumers that have stopped; empty if none has."""
+    held = (one["name"] for one in picture.get("only_on_dead") or () if not one.get("ephemeral"))
+    names = listing([*held, *cluster.unavailable(picture)], 3)
+    return f"Unavailable: {names}. " if names else ""
 
 
 def _unproven(facts: Facts, cluster: Picture) -> dict[str, str]:
@@ -588,13 +609,15 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
     needed = {_account_of(one) for one in found if one["id"] in _NEXT or one.get("backup")} & lacking
     needed.update(one["objects"][0] for one in found if one["id"] == _NO_LOGIN)
     add = f"# Add a login for {listing(sorted(needed))} to jetstream_accounts or jetstream_credentials_dir."
-    commands = [*([add] if needed else ()), *comparison.restores_for(found)]
+    commands = [add] if needed else []
+    if any(one["id"] == "member_dead" for one in found):
+        commands += _before_repair(facts, picture)
+        commands += [run("node_loss", {"node_loss_server": name}) for name in cluster.dead_members(picture)]
+    commands += comparison.restores_for(found)
+    commands += [step for one in facts.get("recoveries", ()) for step in one["steps"]]
     for one in found:
         known = _NEXT.get(str(one["id"])) if _account_of(one) not in lacking else None
-        if one["id"] == "member_dead":
-            commands += _before_repair(facts, picture)
-            commands += [run("node_loss", {"node_loss_server": name}) for name in cluster.dead_members(picture)]
-        elif one["id"] == "restore_unfinished":
+        if one["id"] == "restore_unfinished":
             account, _arrow, stream = one["objects"][0].rpartition(" > ")
             commands.insert(0, finish(index_of(facts).for_command(account), stream))
         elif one["id"] == "stream_missing" and picture.get("scope") == "cluster":
@@ -603,19 +626,22 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
             )
         elif known and one["remedy"]:
             commands += [*(before_backup if known == "backup" else ()), PLAYBOOK + known]
-    return list(dict.fromkeys([*commands, *site_status.next_for(found), *_acceptance(found)]))
+    accept = _acceptance(picture.get("findings") or ())
+    return list(dict.fromkeys([*commands, *site_status.next_for(found), *accept]))
 
 
 def _acceptance(found: t.Iterable[Finding]) -> list[str]:
-    """The step for losses that can be deliberate."""
-    labels = sorted({one["objects"][0] for one in found if one["id"] in POSSIBLE_LOSSES})
+    """The step for losses that were deliberate, or that nothing can undo."""
+    labels = sorted({one["objects"][0] for one in found if one["id"] in (*CERTAIN_LOSSES, *POSSIBLE_LOSSES)})
     return [f"# To accept the loss instead: {run('assess', {'assess_given_up': labels})}"] if labels else []
 
 
 def _before_repair(facts: Facts, picture: Picture) -> list[str]:
-    """What a runbook about dead servers needs and assess does not. Without it, that runbook would refuse."""
+    """The way that loses nothing, and the logins that a repair needs although assess can do without them."""
+    dead = cluster.dead_members(picture)
+    disks = "its disk. If that is" if len(dead) == 1 else "their disks. If those are"
+    steps = [f"# Restart {listing(dead)} with {disks} lost, plan the repair:"] if dead else []
     lacking = cluster.without_credentials(facts, cluster.unlisted_accounts(picture))
-    steps = []
     if "accounts" in facts and (lacking or not facts["accounts"]):
         steps.append(f"# First add credentials for {listing(lacking) or 'all accounts'} to jetstream_accounts.")
     return steps

@@ -171,6 +171,16 @@ def _parsed(text: str) -> Json:
     return dict(plain(parse_kv(text)))
 
 
+def commands_in(text: str) -> list[str]:
+    """The runbook commands in a message that has not been completed."""
+    return [match[0].rstrip(PUNCTUATION) for match in _COMMAND.finditer(text)]
+
+
+def is_confirmation(name: str) -> bool:
+    """Whether a variable confirms one plan, and so belongs to no other."""
+    return "_confirm" in name or name.endswith("_planned_sets")
+
+
 def complete(report: Report, call: Call) -> Report:
     """The report with every command in it completed."""
 
@@ -246,7 +256,7 @@ def _variables(text: str) -> Json:
 
 def _name_for(verb: str, name: str, call: Call) -> str:
     """What a variable of this run is called in the next one; empty if it does not belong there."""
-    if "_confirm" in name or name.endswith(("_peer", "_planned_sets")):
+    if is_confirmation(name) or name.endswith("_peer"):
         return ""
     if verb == call.verb or not name.startswith(f"{call.verb}_"):
         return name

@@ -26,7 +26,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import without_secrets
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, run
 
-from . import directories, failures, wording
+from . import directories, failures, no_server, wording
 from .report import Json, Report, add_warnings, make_report, plain
 from .shared import records
 from .shared.facts import BaseDecision, BaseFacts
@@ -101,7 +101,8 @@ def plan(verb: str, own: BaseVariables, ask: Ask, *, check_mode: bool) -> Plan:
     facts: BaseFacts = {}
     decision: BaseDecision
     problems: list[str] = []
-    ask = failures.recording(ask, problems) if verb in HARMLESS else failures.strict(ask)
+    connections = no_server.Connections(ask)
+    ask = failures.recording(connections, problems) if verb in HARMLESS else failures.strict(connections)
     try:
         check_repository(verb, own)
         own = {**own, "verb": verb, "check_mode": check_mode}
@@ -113,7 +114,10 @@ def plan(verb: str, own: BaseVariables, ask: Ask, *, check_mode: bool) -> Plan:
             outputs = runbook.outputs(own, decision) if runbook.outputs else ()
             directories.check_writable(ask, own, outputs, reports=verb not in HARMLESS, acts=acts)
     except InputError as exc:
-        decision, acts = refused(verb, str(exc), exc.corrected), False
+        decision, acts = refused(str(exc), exc.corrected), False
+        # If a site is down, the way on is the other site.
+        if connections.all_failed and not verb.startswith("site_"):
+            decision["next_steps"] = no_server.steps(connections, own)
     return {"facts": facts, "decision": decision, "act": acts, "problems": problems}
 
 
@@ -122,10 +126,9 @@ def _has_work(decision: BaseDecision) -> bool:
     return bool(decision["plan"]) and decision.get("action") not in ("none", "manual")
 
 
-def refused(verb: str, sentence: str, corrected: Corrected | None = None) -> BaseDecision:
+def refused(sentence: str, corrected: Corrected | None = None) -> BaseDecision:
     """The decision to do nothing. `corrected`: as in InputError."""
-    refusal = wording.in_runbook(verb, sentence)
-    return {"refusal": refusal, "corrected": dict(corrected or {}), "action": "none", "confirmed": False, "plan": []}
+    return {"refusal": sentence, "corrected": dict(corrected or {}), "action": "none", "confirmed": False, "plan": []}
 
 
 def needless_parts(verb: str, planned: Plan) -> list[str]:
@@ -167,19 +170,22 @@ def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report,
             runbook.look_again(ask, own, facts)
         except InputError as exc:
             facts["failure"] = str(exc)
-    parts = wording.in_runbook(verb, runbook.conclude(facts))
+    parts = runbook.conclude(facts)
+    # Without facts, no module has run. The refusal then quotes the user's variables, which must stay as typed.
+    parts = wording.in_runbook(verb, own, parts) if known["facts"] else parts
     parts = wording.on_kubernetes(parts) if own.get("kubernetes") else parts
     report = make_report({"started_at": known["started_at"], "check_mode": known["check_mode"], **parts})
     add_warnings(report, facts.get("fallbacks", ()))
     if not known["check_mode"]:
         records.keep(ask, own, report, runbook.records(facts) if runbook.records else {})
-    failures.fail(report, wording.in_runbook(verb, problems))
+    failures.fail(report, wording.in_runbook(verb, own, problems))
     if facts.get("fetched_into") and facts["acted"]:
         report["evidence"].append(
             f"Downloaded each stream backup to {facts['fetched_into']} and deleted the download after use."
         )
     if report["outcome"] == "refused":
-        report["next"] = _after_refusal(verb, report["next"], _corrected(verb, own, decision.get("corrected") or {}))
+        commands = decision.get("next_steps") or report["next"]
+        report["next"] = _after_refusal(verb, commands, _corrected(verb, own, decision.get("corrected") or {}))
     found: Json = {**facts, **decision}
     found.update(found.get("done") or {})
     return report, {name: found.get(name, default) for name, default in runbook.stats.items()}

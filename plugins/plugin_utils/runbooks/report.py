@@ -17,6 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import OUTCOMES, SCHEMA
 
 if t.TYPE_CHECKING:
+    from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import Cause
+
     from .shared.results import Result
 
 Json = dict[str, t.Any]
@@ -75,6 +77,8 @@ class _Parts(t.TypedDict, total=False):
     #: These two differ between runbooks. No runbook reads them again.
     streams: t.Sequence[t.Mapping[str, object]]
     details: dict[str, object]
+    #: Only for the terminal. It is not part of the stored report.
+    causes: list[Cause]
 
 
 class Draft(_Parts, total=False):
@@ -142,7 +146,7 @@ def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Report:
         **{name: [] for name in ("plan", "evidence", "results", "lost", "warnings", "next", "streams")},
         "details": {},
     }
-    unknown = sorted(set(given) - set(report))
+    unknown = sorted(set(given) - {*report, "causes"})
     if unknown:
         raise ReportError(f"A report has no field {', '.join(unknown)}. Valid fields are {', '.join(report)}.")
     report.update({name: value for name, value in given.items() if value is not None})

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 import typing as t
 
@@ -13,22 +14,48 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 
 from .shared import restoring
 
-_SERVERS = ("node_loss", "quorum_loss", "salvage")
-#: Options that these have as variables of their own.
-_OWN = ("placement", "accept_stale", "last_picture", "wait_timeout")
-_NAMES = "|".join(sorted({*restoring.OPTIONS, *_OWN, "on_conflict"}))
-_ASKED = re.compile(rf"\b([Ss]et) ({_NAMES})\b( to merge\b)?")
+#: The options that messages name, and that some runbook has as a variable.
+_OPTIONS = (
+    *restoring.OPTIONS,
+    *("accept_stale", "as_of", "encryption_key", "given_up", "identity_command", "identity_file"),
+    *("last_picture", "on_conflict", "origin_domain", "recreate", "republish_to", "sample_interval", "wait_timeout"),
+)
+_WORDS = "|".join(one for one in _OPTIONS if "_" not in one)
+_COMPOUNDS = "|".join(one for one in _OPTIONS if "_" in one)
+# A single word is an option only after the verb "set".
+_ASKED = re.compile(
+    rf"(?:(?<=\b[Ss]et )(?<!backup set )(?:{_WORDS})|(?<![^\s(])(?:{_COMPOUNDS}))(?![\w/=-])"
+    r"(?P<merge>(?::| to) merge\b)?"
+)
 # Whichever runbook reports an expiry, the remedy is a run of restore.
 _OF_RESTORE = re.compile(r"restore only this stream, and .*? to replace")
-# These are for tasks that somebody writes: a runbook has no such variable or result, and needs none.
-_WITHOUT = (
-    (re.compile(r"then set fenced\. Or set frozen_timeout to 130: "), "then rerun the runbook: "),
-    (re.compile(r" If they were deleted, set them to 0 in known_states\."), ""),
-    (re.compile(r" The other site is unreachable, so the failover requires confirm: \S+"), ""),
-    (re.compile(r'set given_up to "\*"'), 'set backup_given_up to "ACCOUNT > *"'),
+#: Passages for people who write tasks, and what they mean for somebody who runs a runbook.
+_PASSAGES = tuple(
+    (re.compile(passage), instead)
+    for passage, instead in (
+        (r"then set fenced\. Or set frozen_timeout to 130: ", "then rerun the runbook: "),
+        (r" If they were deleted, set them to 0 in known_states\.", ""),
+        (r" The other site is unreachable, so the failover requires confirm: \S+", ""),
+        (r'set given_up to "\*"', 'set backup_given_up to "ACCOUNT > *"'),
+        (r"credentials to accounts\b", "credentials to jetstream_accounts"),
+        (r"a saved cluster state in last_picture", "a saved cluster state"),
+        (r"a saved jetstream_cluster_info result", "a cluster state that assess has saved"),
+        (r"jetstream_meta_rescue, then jetstream_peer_remove for each of them", "quorum_loss"),
+        (r"jetstream_peer_remove with the stream option", "nats stream cluster peer-remove"),
+        (r"jetstream_leader_stepdown with preferred", "nats server cluster step-down --host"),
+        (r"jetstream_leader_stepdown first,", "nats server cluster step-down,"),
+        (r"jetstream_account_recover first, or run ", ""),
+        (r" with jetstream_salvage(?: and replicated: true|(?=, and all other))", ""),
+        (r"jetstream_backup_fetch with as_of", "restore with restore_as_of"),
+    )
 )
 #: The runbooks that do the work of these modules.
 _MODULES = {
+    "jetstream_account_recover": "node_loss",
+    "jetstream_cluster_info": "assess",
+    "jetstream_meta_rescue": "quorum_loss",
+    "jetstream_peer_evacuate": "evacuate",
+    "jetstream_peer_remove": "node_loss",
     "jetstream_site_mirror": "site_setup",
     "jetstream_site_sync": "site_sync",
     "jetstream_site_info": "site_status",
@@ -36,7 +63,8 @@ _MODULES = {
     "jetstream_site_switch": "site_switch",
     "jetstream_site_rejoin": "site_failback",
 }
-_NAMED = re.compile("|".join(_MODULES))
+# Only where a message says to run it. Others say which module has failed.
+_NAMED = re.compile(rf"(?:(?<=\b[Rr]un )|(?<=\bwith )|(?<=\bwhen )|(?<=\bbecause ))(?:{'|'.join(_MODULES)})\b")
 _NEW_SERVER = re.compile(r"\b([Ss]tart|[Aa]dd) a server with a new name")
 
 
@@ -50,27 +78,31 @@ def on_kubernetes(value: t.Any) -> t.Any:
     )
 
 
-def _variable(verb: str, option: str, *, merges: bool) -> str:
-    if verb not in restoring.WITH_DEFAULT:
-        return f"{verb}_{option}" if verb in _SERVERS and option in _OWN else option
-    if option == "on_conflict":
+def _variable(verb: str, variables: t.Container[str], found: re.Match[str]) -> str:
+    merge = found["merge"] or ""
+    option = found[0].removesuffix(merge)
+    if option == "on_conflict" and not (merge and verb == "cluster_loss"):
         # Only restore replaces streams.
-        own = verb == "restore" or merges
-        return f"{verb}_on_conflict" if own else "restore_on_conflict, of natsops.jetstream.restore,"
-    return f"{verb}_{option}"
+        return f"restore_{found[0]}"
+    if option in variables or option in restoring.without_default(verb):
+        return f"{verb}_{found[0]}"
+    return found[0]
 
 
-def in_runbook(verb: str, value: t.Any) -> t.Any:
-    """The same texts, lists and dicts, with the variables of a runbook in the place of modules' options."""
-    if isinstance(value, str):
-        for phrase, instead in _WITHOUT:
-            value = phrase.sub(instead, value)
+def in_runbook(verb: str, variables: t.Container[str], value: t.Any) -> t.Any:
+    """The same texts, lists and dicts, with runbooks and their variables in the place of modules and their options.
+
+    `variables`: those of the runbook, without its name before them.
+    """
+
+    def reworded(text: str) -> str:
+        if " " not in text:
+            return text  # a code or a name
+        for passage, instead in _PASSAGES:
+            text = passage.sub(instead, text)
         if verb != "restore":
-            value = _OF_RESTORE.sub(lambda found: in_runbook("restore", found[0]), value)
-        value = _NAMED.sub(lambda found: _MODULES[found[0]], value)
-        return _ASKED.sub(
-            lambda found: f"{found[1]} {_variable(verb, found[2], merges=bool(found[3]))}{found[3] or ''}", value
-        )
-    if isinstance(value, dict):
-        return {key: in_runbook(verb, one) for key, one in value.items()}
-    return [in_runbook(verb, one) for one in value] if isinstance(value, list) else value
+            text = _OF_RESTORE.sub(lambda found: in_runbook("restore", (), found[0]), text)
+        text = _NAMED.sub(lambda found: _MODULES[found[0]], text)
+        return _ASKED.sub(functools.partial(_variable, verb, variables), text)
+
+    return each_text(value, reworded)

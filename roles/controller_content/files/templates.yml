@@ -111,8 +111,9 @@ controller_templates:
       description: Back up changed streams
       spec:
         - question_name: Streams
-          question_description: Streams to include in every account, as names or glob patterns. One per line. Defaults to the inventory
-            value, or else *.
+          question_description: Streams to include in every account, as names or glob patterns. An entry such as APP>ORDERS applies
+            to one account. The run skips an account to which no entry applies. One per line. Defaults to the inventory value, or else
+            *.
           variable: backup_streams_text
           required: false
           type: textarea

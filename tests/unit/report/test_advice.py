@@ -70,7 +70,7 @@ def test_assess_gives_no_other_remedy_without_a_quorum() -> None:
     facts = {"cluster": {**LOST, "findings": findings}, "backups": {"backups": [], "sets": []}}
     decision = assess.decide(facts)
     report = assess.conclude({**facts, "decision": decision})
-    assert report["next"] == [RESCUE]
+    assert report["next"] == [Mentions("# Restart n2, n3", "disks"), RESCUE]
     told = [one["detail"] for one in report["results"]]
     assert told[0].endswith(RESCUE)
     assert not any("Add a server" in one for one in told)
@@ -84,10 +84,10 @@ def test_assess_says_what_its_commands_need_before() -> None:
         facts["cluster"] = {**cluster(("n2",)), "findings": [dead, unknown], "only_on_dead": away}
         return [one for one in assess.conclude({**facts, "decision": assess.decide(facts)})["next"] if one[0] == "#"]
 
-    fails = Mentions("fails", "APP > ONE")
-    assert before(accounts=["APP", "OTHER"]) == [fails]
-    assert before(accounts=["APP"]) == [Mentions("OTHER", "jetstream_accounts"), fails]
-    assert before(accounts=["OTHER"], in_store=True) == [Mentions("APP", "jetstream_credentials_dir"), fails]
+    restart, fails = Mentions("Restart n2"), Mentions("fails", "APP > ONE")
+    assert before(accounts=["APP", "OTHER"]) == [restart, fails]
+    assert before(accounts=["APP"]) == [restart, Mentions("OTHER", "jetstream_accounts"), fails]
+    assert before(accounts=["OTHER"], in_store=True) == [Mentions("APP", "jetstream_credentials_dir"), restart, fails]
 
 
 def test_more_than_one_server_may_be_needed_and_some_only_lack_jetstream() -> None:
@@ -175,10 +175,11 @@ def test_a_consumer_without_a_backup_begins_anew() -> None:
 
 def test_sentences_name_the_variables_of_the_runbook() -> None:
     text = "Set placement, or start a server that fits, then run again."
-    assert in_runbook("node_loss", text).startswith("Set node_loss_placement, or")
-    assert in_runbook("salvage", {"a": [text]})["a"][0].startswith("Set salvage_placement, or")
-    assert in_runbook("quorum_loss", "or set accept_stale.") == "or set quorum_loss_accept_stale."
-    assert in_runbook("cluster_loss", "Set replicas to 1.") == "Set cluster_loss_replicas to 1."
+    assert in_runbook("node_loss", {"placement"}, text).startswith("Set node_loss_placement, or")
+    assert in_runbook("salvage", {"placement"}, {"a": [text]})["a"][0].startswith("Set salvage_placement, or")
+    assert in_runbook("quorum_loss", {"accept_stale"}, "or set accept_stale.") == "or set quorum_loss_accept_stale."
+    assert in_runbook("cluster_loss", (), "Set replicas to 1.") == "Set cluster_loss_replicas to 1."
     # The runbooks have no variables for these options.
     assert "fenced" in FENCE
-    assert [one for one in ("fenced", "frozen_timeout", "rerun") if one in in_runbook("node_loss", FENCE)] == ["rerun"]
+    reworded = in_runbook("node_loss", (), FENCE)
+    assert [one for one in ("fenced", "frozen_timeout", "rerun") if one in reworded] == ["rerun"]

@@ -87,7 +87,7 @@ def would(status: str, stream: str = "ORDERS", **more: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("more", "words"),
     [
-        ({"options": {"replica": 1}}, r"replica\b.*config, replicas"),
+        ({"options": {"replica": 1}}, r"replica\b.*'config', 'replicas'"),
         ({"set": "x", "before": "y"}, "cluster_loss_set.*cluster_loss_before"),
         ({"accounts": ["AP"]}, "'AP'.*APP.*APP"),
         ({"stored": []}, "no backups.* /r"),
@@ -274,6 +274,7 @@ def assessed(found: list[dict[str, Any]], **more: Any) -> dict[str, Any]:
 
 
 LIVE = {"account": "APP", "stream": "ORDERS", "messages": 50, "last_seq": 50, "num_replicas": 3, "whole": True}
+LIVE |= {"leader": "n1", "replicas": [], "consumers": []}
 
 
 @pytest.mark.parametrize(("cause", "is_named"), [("purged", True), ("set_kept", False)])
@@ -343,7 +344,7 @@ def test_assess_fails_when_told_to_and_keeps_no_picture_with_a_hole() -> None:
     assert not assess.decide(assessed([stored()]))["why_not_kept"]
     report = make_report({**assess.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"})
     assert report["outcome"] == "failed"
-    assert report["next"] == ["ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n2"]
+    assert report["next"][1:] == ["ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n2"]
     assert Mentions("APP > ALONE", "7 newer messages") in report["evidence"]
     assert Mentions("not saved", "/l/latest-picture.json") in report["warnings"]
 

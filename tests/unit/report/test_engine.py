@@ -68,7 +68,7 @@ def test_a_module_that_fails_is_a_refusal_with_its_sentence() -> None:
 )
 def test_a_refused_command_is_offered_only_corrected(corrected: dict[str, Any], commands: list[str]) -> None:
     own = {"streams": ["ORDRS", "E*"], "account": "AP", "replace_confirm": ["APP > X"]}
-    decision = engine.refused("restore", "It is wrong.", corrected)
+    decision = engine.refused("It is wrong.", corrected)
     known = {"facts": {}, "decision": decision, "done": {}, "failure": "", "check_mode": False}
     report, _stats = engine.finish("restore", own, lambda: None, {**known, "started_at": "2026-11-22T10:00:00Z"})  # type: ignore[arg-type]
     assert (report["outcome"], report["next"]) == ("refused", commands)

@@ -179,7 +179,10 @@ def _members(picture: Picture) -> Found:
             f"The server has not responded for {picture.watched:.0f} s ({text.count(picture.looks, 'request')}), "
             "but is still a meta group member."
         )
-        remedy = "Restart the server under the same name. If it is permanently lost, run jetstream_peer_remove."
+        remedy = (
+            "Restart the server with its disk and its name, which loses nothing. If it is permanently lost, run "
+            "jetstream_peer_remove."
+        )
         connected = connected_to(picture, {peer})
         if connected:
             detail += f" It is still connected to {', '.join(connected)}, so it may be frozen."

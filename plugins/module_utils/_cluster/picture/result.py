@@ -131,7 +131,7 @@ def _stream(picture: Picture, stream: Stream) -> Json:
         "last_ts": stream.last_ts,
         "num_subjects": stream.subjects,
         "created": stream.created,
-        **({"config": stream.config} if stream.config else {}),
+        "config": stream.config,
         **({"merged_at": format_ns(stream.traits.merged)} if stream.traits.merged else {}),
         **_with_counts(_group(picture, stream.group), stream),
         "consumers": [_consumer(picture, consumer) for consumer in stream.consumers],

@@ -40,6 +40,8 @@ class BaseDecision(t.TypedDict, total=False):
     #: Why nothing is done, and the values that were probably meant.
     refusal: str
     corrected: Corrected
+    #: What to do after that refusal, if the engine knows better than the runbook.
+    next_steps: list[str]
     #: The engine copies them from the facts, so that the run skips the fences that the plan has ruled out.
     fences: dict[str, Preview]
     #: As in `LossFacts`, for the steps that hold streams.

@@ -457,7 +457,8 @@ def check_options(options: Json, name: str) -> None:
     """Raise InputError for an option that is not passed on."""
     odd = sorted(set(options) - set(OPTIONS))
     if odd:
-        raise InputError(f"{name} does not support {', '.join(odd)}. Valid options: {', '.join(OPTIONS)}.")
+        valid = ", ".join(map(repr, OPTIONS))
+        raise InputError(f"{name} does not support {', '.join(map(repr, odd))}. Valid options: {valid}.")
 
 
 def check_stored(account: str, stored: t.Sequence[str], repository: str, name: str) -> None:

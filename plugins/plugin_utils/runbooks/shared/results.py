@@ -106,6 +106,7 @@ class Stream(Group, total=False):
     created: str
     storage: str
     bytes: int
+    config: dict[str, t.Any]
     consumers: list[Consumer]
 
 

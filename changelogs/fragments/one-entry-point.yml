@@ -1,0 +1,22 @@
+---
+minor_changes:
+  - >-
+    assess role - the terminal groups the findings by their cause, such as a dead server, with what is at risk and one
+    remedy. The JSON report still has every finding.
+  - >-
+    assess role - if a mirror has messages that its origin has lost and the backup lacks, the finding says so, and the
+    commands under next recover them.
+  - backup role - an entry of ``backup_streams`` such as ``APP>ORDERS`` applies to one account.
+  - jetstream_cluster_info - with account credentials, each stream also has its ``config``, ``created`` and message times.
+  - >-
+    jetstream_stream_restore - the backup of a mirror can be merged into its origin, or restored under the origin's name.
+    The mirror's consumers are then left out.
+  - >-
+    runbook roles - every plan, refusal and failure ends with a next step. If no server responds, the run names both ways
+    on, with the age of the newest backup.
+  - runbook roles - advice names runbooks and their variables instead of modules and their options.
+  - The manual is rewritten. Its task pages have the procedures, and the page on limits has the rare cases.
+bugfixes:
+  - >-
+    jetstream_cluster_info - the replicas of an idle consumer are no longer reported as behind after a purge, and its
+    position no longer as lost after a leader change.
