@@ -48,10 +48,10 @@ class Connections:
 def steps(ask: Ask, own: BaseVariables) -> list[str]:
     """The lines under next."""
     found = [_RESTART, run("assess", {})]
-    if own.get("site"):
+    if dict(own).get("site"):
         found += ["# If they cannot return in time, fail over to the standby site:", run("site_failover", {})]
     stored = stored_backups(ask, own) if own.get("repository") else {}
-    ages = sorted(one["age"] for one in newest_sets({"backups": stored}).values() if one.get("age") is not None)
+    ages = sorted(age for one in newest_sets({"backups": stored}).values() if (age := one.get("age")) is not None)
     if ages:
         backups = f"The newest backup is {time_span(ages[0])} old"
         backups += f", but in one account {time_span(ages[-1])}" if ages[-1] - ages[0] > _SAME_RUN else ""

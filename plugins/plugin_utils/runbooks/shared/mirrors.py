@@ -156,8 +156,8 @@ def _after_origin(mirror: State, origin: State) -> _Range | None:
 
 def _config(ask: Ask, own: ClusterVariables, label: str, mirror: Stream) -> Json:
     """The changes that turn the mirror's configuration into that of an origin which has no backup."""
-    saved = (one for one in saved_state.read_if_usable(ask, own)[0].get("streams") or () if _label(one) == label)
-    wanted, given = dict(next(saved, {}).get("config") or {}), dict(mirror["config"])
+    saved = {_label(one): one.get("config") for one in saved_state.read_if_usable(ask, own)[0].get("streams") or ()}
+    wanted, given = saved.get(label) or {}, mirror["config"]
     names = sorted({*wanted, *given} - {"name"}) if wanted else ["mirror"]
     return {name: wanted.get(name) for name in names if wanted.get(name) != given.get(name)}
 
