@@ -50,6 +50,7 @@ options:
       - V(ACCOUNT > STREAM @ purges) accepts only purges and deleted messages. It can also have a time.
       - V(ACCOUNT > STREAM @ purges 12 @ 2026-11-22T10:15:00Z) does not accept a further loss of the same backup.
         The number is the count in RV(purges) at that time.
+      - V(ACCOUNT > STREAM > CONSUMER) accepts that a consumer was deleted or rewound (V(consumer_position_lost)).
       - Any other stream in O(backups) or O(last_picture) causes a critical finding if it is missing (V(stream_lost)),
         was recreated (V(stream_recreated)), or ends at a lower sequence (V(stream_behind)).
       - It causes a warning if it was purged (V(stream_purged)), still lacks messages of an earlier loss
@@ -172,7 +173,8 @@ findings:
       description: Recommended action.
       type: str
     backup:
-      description: Directory of the backup that contains the lost data. Empty if there is none.
+      description: Directory of the backup that contains the lost data, or the lost consumer positions. Empty if there
+        is none.
       type: str
     on_conflict:
       description:

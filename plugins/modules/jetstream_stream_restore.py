@@ -200,6 +200,9 @@ consumers_reset:
     new_position:
       description: The same after the reset.
       type: int
+    ack_floor:
+      description: Ack floor that the server reports after the run. Null for a predicted change.
+      type: int
     skipped:
       description: Number of messages that the consumer no longer receives. For a missing one, all up to its position.
       type: int

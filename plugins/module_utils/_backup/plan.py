@@ -280,7 +280,7 @@ async def _compared(
         Note(
             "consumer_went_back",
             f"stream {name}: consumer {consumer} was rolled back from ack floor {was} to {floor}. Messages are "
-            "redelivered.",
+            "redelivered. If that is unintended, restore its position from the previous backup with restore_consumers.",
             stream=name,
             consumer=consumer,
             sequences=(floor + 1, was),

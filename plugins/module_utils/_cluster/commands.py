@@ -128,16 +128,36 @@ def restore_from(backups: t.Mapping[str, str], into: str = "", before: str = "")
     commands = []
     names = {(os.path.dirname(os.path.dirname(path)), os.path.basename(path)) for path in backups}
     for (place, how), streams in sorted(sets.items(), reverse=len(names) < len(backups)):
-        directory, name = os.path.split(place) if _SET.fullmatch(os.path.basename(place)) else (place, "")
-        repository, account = os.path.dirname(directory), account_of(os.path.basename(directory))
-        variables = {
-            "restore_repository": repository,
-            "restore_account": account,
-            "restore_into": "" if name or into == account else into,
-            "restore_set": "" if before else name,
-            "restore_before": before,
-            "restore_streams": sorted(streams),
-            "restore_on_conflict": how,
-        }
+        variables = {**_backups_in(place, into, before), "restore_streams": sorted(streams), "restore_on_conflict": how}
         commands.append(run("restore", variables))
     return commands
+
+
+def reset_consumers(backups: t.Mapping[str, t.Iterable[str]], into: str = "") -> list[str]:
+    """The commands that return consumers to their backed-up positions: one for each set, or directory of backups.
+
+    `backups`: the names of the consumers, by the path of their stream's backup. `into`: as for `restore_from`.
+    """
+    sets: dict[str, dict[str, list[str]]] = {}
+    for path, names in sorted(backups.items()):
+        sets.setdefault(os.path.dirname(path), {})[os.path.basename(path)] = sorted(names)
+    commands = []
+    for place, streams in sets.items():
+        chosen = {"restore_consumers": [f"{stream} > {name}" for stream, names in streams.items() for name in names]}
+        if len(streams) == 1:
+            chosen = {"restore_streams": list(streams), "restore_consumers": next(iter(streams.values()))}
+        commands.append(run("restore", {**_backups_in(place, into), **chosen}))
+    return commands
+
+
+def _backups_in(place: str, into: str, before: str = "") -> dict[str, str]:
+    """The variables of the restore runbook that select a set, or a directory of backups."""
+    directory, name = os.path.split(place) if _SET.fullmatch(os.path.basename(place)) else (place, "")
+    repository, account = os.path.dirname(directory), account_of(os.path.basename(directory))
+    return {
+        "restore_repository": repository,
+        "restore_account": account,
+        "restore_into": "" if name or into == account else into,
+        "restore_set": "" if before else name,
+        "restore_before": before,
+    }

@@ -13,6 +13,7 @@ from .._base.text import count
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
 from .._repository.checks.backup import Backup
+from .._repository.checks.compare import consumers_back
 from .._repository.errors import ConflictError, CriticalWarningError
 from .._repository.results import RestoreResult
 from .job import RestoreJob
@@ -97,12 +98,15 @@ def _on_conflict(plan: Plan, existing: StreamInfo, options: RestoreOptions) -> P
         not_empty = (
             f" replace_empty does not apply, because the stream has had messages (last_seq {existing.last_seq})."
         )
+        behind = [name for name, _was, _now in consumers_back(plan.backup.consumers, plan.existing_consumers)]
+        positions = f" To restore only consumer positions, set reset_consumers to {','.join(behind[:10])}."
         raise ConflictError(
             f"Stream {plan.name} exists and differs from backup {plan.backup.address}: "
             f"{text}.{not_empty if options.on_conflict == 'replace_empty' else ''} The stream is unchanged. To "
             "restore missing messages and keep the live ones, set on_conflict to merge. To delete the stream and "
             "restore the backup, set on_conflict to replace. Use replace_empty to replace only streams that never "
-            "had a message. To keep the stream, use skip, or restore the backup under another name.",
+            "had a message. To keep the stream, use skip, or restore the backup under another name."
+            + (positions if behind else ""),
             values={"differences": list(plan.differences), "ends_at": plan.backup.up_to},
         )
     consumers = [one.name for one in plan.existing_consumers]

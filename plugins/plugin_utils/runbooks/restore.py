@@ -18,9 +18,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.account
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
 
 from .report import Draft, Json, sentence_of
-from .shared import comparison, drafts, given_up, open_losses, restoring, saved_state, strays, verdict
+from .shared import comparison, drafts, given_up, open_losses, resets, restoring, saved_state, strays, verdict
 from .shared.accounts import directories, directory_ids, layout
-from .shared.facts import Source
+from .shared.facts import RestoreRun, Source
 from .shared.modules import INFO, Ask, has_failed, ran
 from .shared.repository import account_names, listed_name, sets_for_names, stored_backups
 from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, Row, SourceBackup
@@ -32,6 +32,7 @@ from .shared.variables import connection_of
 class Variables(RestoreVariables, total=False):
     into: str
     path: str
+    consumers: list[str]
     replace_confirm: list[str]
     safety_backup: bool
     safety_path: str
@@ -44,6 +45,7 @@ class Facts(RestoreFacts, total=False):
     into: str
     path: str
     stream_name: str
+    consumers: list[str]
     replace_confirm: list[str]
     called: Backups
     #: In operator mode: the account ID of each entry that has logged in, and the names that the servers report, by ID.
@@ -68,6 +70,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     restoring.add_request(ask, own, facts)
     facts.update({"accounts": names, "account": own["account"], "into": own["into"], "path": own["path"]})
     facts.update({"stream_name": own["stream_name"], "replace_confirm": own["replace_confirm"]})
+    facts["consumers"] = own["consumers"]
     asked = [own["account"], own["into"], *(str(one).rpartition(" > ")[0] for one in own["replace_confirm"])]
     if any(key in one for one in own["accounts"] for key in ("credentials", "context")):
         facts["called"] = stored_backups(ask, own)
@@ -80,6 +83,8 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
         options["safety_path"] = own["safety_path"]
     facts["saved_in"] = strays.place(own)
     decision = restoring.preview(ask, own, facts, decide, {**options, **facts["options"]})
+    if own["consumers"]:
+        return decision
     state, unusable = saved_state.read_if_usable(ask, own) if decision["plan"] else ({}, "")
     facts["reverted"] = saved_state.reverted(facts, state) if state else []
     if unusable:
@@ -164,6 +169,10 @@ def decide(facts: Facts) -> RestoreDecision:
         return {"sources": _sources(facts), "plan": [], "confirmed": False}
     backups = restoring.backups_of(facts, variable="restore_streams")
     sources = restoring.chosen_sources(facts, backups)
+    if facts.get("consumers"):
+        sources = resets.with_entries(sources, backups, facts["consumers"])
+        reset = {one.get("path") for run in facts.get("previews", ()) for one in restoring.streams_of(run)}
+        backups = [one for one in backups if one["path"] in reset]
     evidence = [
         f"{one['account']} > {one['stream']}: {count(one['messages'], 'message')}, recovery point "
         f"{one.get('current_at') or one.get('finished_at')}, verification: {one.get('verified') or 'none'}."
@@ -279,7 +288,7 @@ def _confirmed(facts: Facts, known: t.Sequence[str]) -> list[str]:
 def _judge(facts: Facts, backups: t.Sequence[SourceBackup]) -> RestoreDecision:
     previews = facts["previews"]
     failures = restoring.failures_of(previews)
-    plan = restoring.plan_of(previews, backups)
+    plan = resets.plan_of(previews) if facts.get("consumers") else restoring.plan_of(previews, backups)
     if failures:
         more = and_more(len(failures) - 1)
         raise InputError(f"Nothing was changed. {restoring.describe_failure(*failures[0])}{more}")
@@ -288,7 +297,7 @@ def _judge(facts: Facts, backups: t.Sequence[SourceBackup]) -> RestoreDecision:
     replaced = [step["object"] for step in plan if step["step"] == "replace" and replaces]
     repeating = _repeating(facts, backups) if facts.get("on_conflict") == "merge" else []
     known = [restoring.label(run, one) for run in previews for one in restoring.streams_of(run)]
-    missing = sorted({*replaced, *repeating} - set(_confirmed(facts, known)))
+    missing = sorted({*replaced, *repeating, *resets.dropping(previews)} - set(_confirmed(facts, known)))
     return {"plan": plan, "missing": missing, "confirmed": not missing, "warnings": restoring.warnings_of(previews)}
 
 
@@ -318,14 +327,16 @@ def conclude(facts: Facts) -> Draft:
     report: Draft = {"verb": "restore", "plan": plan, "evidence": decision.get("evidence") or []}
     report["warnings"] = [*(restoring.warnings_of(runs) or decision.get("warnings") or []), *facts.get("reverted", ())]
     report["warnings"] += _warn_of_new_ids(facts)
-    report["results"] = restoring.results_of(runs)
+    report["results"] = resets.results_of(runs) if facts.get("consumers") else restoring.results_of(runs)
     shown = runs or facts.get("previews") or []
     backups: list[SourceBackup] = []
     if shown:
         backups = restoring.backups_of(facts, variable="restore_streams")
     report["streams"] = rows = restoring.rows_of(shown, backups)
     report["lost"] = restoring.lost_before_merges(shown)
-    report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(shown, backups)}
+    positions = resets.accepted(shown) if decision.get("confirmed") and not check else []
+    restored = [*restoring.restored(shown, backups), *positions]
+    report["details"] = {"sources": decision.get("sources") or [], "restored": restored}
     report["details"]["restored_ids"] = given_up.restored_ids(runs)
     report["changed"] = any(run["result"].get("changed") for run in runs) or (check and bool(plan))
     failures = restoring.failures_of(runs)
@@ -336,6 +347,9 @@ def conclude(facts: Facts) -> Draft:
         report["next"] = [*strays.steps(astray, str(facts.get("saved_in"))), *repairs] or report["next"]
         report["failure"] = facts.get("failure") or restoring.describe_failures(runs)
         return restoring.close(report, facts, runs)
+    if facts.get("consumers"):
+        report.update(_outcome_of_resets(facts, shown, again))
+        return restoring.close(report, facts, shown)
     if not plan:
         report.update({"outcome": "nothing_to_do", "changed": False, "sentence": _nothing_to_restore(facts, rows)})
     elif not decision.get("confirmed"):
@@ -360,6 +374,18 @@ def conclude(facts: Facts) -> Draft:
     return _with_earlier_losses(restoring.close(report, facts, shown), facts)
 
 
+def _outcome_of_resets(facts: Facts, runs: t.Sequence[RestoreRun], again: Json) -> Draft:
+    decision = facts["decision"]
+    if not decision["plan"]:
+        return {"outcome": "nothing_to_do", "changed": False, "sentence": resets.summary(runs, check=False)}
+    if decision["confirmed"]:
+        return {"sentence": resets.summary(runs, check=bool(facts.get("check_mode")))}
+    names = decision["missing"]
+    what = f"{resets.summary(runs, check=True)} There is no safety backup of the messages in {listing(names, 4)}."
+    confirm = commands.run("restore", {**again, "restore_replace_confirm": names})
+    return drafts.unconfirmed(what, confirm, "To reset the consumers, run the command under next.")
+
+
 def _warn_of_new_ids(facts: Facts) -> list[str]:
     """A warning if only their names connect the backups with the target accounts."""
     owners, logins = directory_ids(ran(facts.get("called"))), facts.get("logins", {})
@@ -380,6 +406,7 @@ def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:
     text = restoring.nothing_to_restore(same)
     if facts.get("on_conflict") == "merge":
         text = restoring.nothing_to_merge(same + len(lacking))
+        text += " A merge keeps consumer positions. To restore those, set restore_consumers instead."
     text += restoring.describe_lacking(lacking) + restoring.describe_skipped(rows)
     if {"restore_account", "restore_streams", "restore_exclude"} & restoring.chosen_variables(facts, "restore").keys():
         text += " Only the selected streams were checked."

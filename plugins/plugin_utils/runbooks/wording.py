@@ -37,6 +37,7 @@ _PASSAGES = tuple(
         (r" If they were deleted, set them to 0 in known_states\.", ""),
         (r" The other site is unreachable, so the failover requires confirm: \S+", ""),
         (r'set given_up to "\*"', 'set backup_given_up to "ACCOUNT > *"'),
+        (r"(?<![^\s(])reset_consumers\b", "restore_consumers"),
         (r"credentials to accounts\b", "credentials to jetstream_accounts"),
         (r"a saved cluster state in last_picture", "a saved cluster state"),
         (r"a saved jetstream_cluster_info result", "a cluster state that assess has saved"),

@@ -49,6 +49,7 @@ argument_specs:
           - >-
             These streams raise no finding if they are missing, recreated, or behind the latest backups or the saved
             cluster state. The next saved cluster state drops their old state.
+          - C(ACCOUNT > STREAM > CONSUMER) accepts that a consumer was deleted or rewound.
         type: list
         elements: str
         default: []

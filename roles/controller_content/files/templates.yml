@@ -40,7 +40,8 @@ controller_templates:
         - question_name: Given up
           question_description: Streams that were deleted intentionally or whose loss you accept, each as ACCOUNT > STREAM. These streams
             raise no finding if they are missing, recreated, or behind the latest backups or the saved cluster state. The next saved
-            cluster state drops their old state. One per line.
+            cluster state drops their old state. ACCOUNT > STREAM > CONSUMER accepts that a consumer was deleted or rewound. One per
+            line.
           variable: assess_given_up_text
           required: false
           type: textarea
@@ -521,6 +522,15 @@ controller_templates:
           type: textarea
           min: 0
           max: 16384
+        - question_name: Consumers
+          question_description: Durable consumers to return to their backed-up positions, as names, glob patterns or stream > consumer.
+            The run then restores no stream. The plan shows how many messages each consumer skips or receives again. Stop their workers
+            first. One per line.
+          variable: restore_consumers_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
         - question_name: Stream name
           question_description: New name for the restored stream. restore_streams must then list one stream in one account. A bucket
             restored as KV_<bucket> or OBJ_<bucket> can be used alongside the original.
@@ -545,9 +555,9 @@ controller_templates:
             - replace_empty
             - merge
         - question_name: Replace confirm
-          question_description: Streams that the run may delete and replace, or in which a merge may redeliver acknowledged messages.
-            Write each as account > stream, using the account name or ID. If a stream needs confirmation and is not listed, the run
-            stops after the plan. One per line.
+          question_description: Streams that the run may delete and replace, in which a merge may redeliver acknowledged messages, or
+            from which restore_consumers may drop messages. Write each as account > stream, using the account name or ID. If a stream
+            needs confirmation and is not listed, the run stops after the plan. One per line.
           variable: restore_replace_confirm_text
           required: false
           type: textarea
@@ -657,6 +667,15 @@ controller_templates:
           type: textarea
           min: 0
           max: 16384
+        - question_name: Consumers
+          question_description: Durable consumers to return to their backed-up positions, as names, glob patterns or stream > consumer.
+            The run then restores no stream. The plan shows how many messages each consumer skips or receives again. Stop their workers
+            first. One per line.
+          variable: restore_consumers_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
         - question_name: Stream name
           question_description: New name for the restored stream. restore_streams must then list one stream in one account. A bucket
             restored as KV_<bucket> or OBJ_<bucket> can be used alongside the original.
@@ -681,9 +700,9 @@ controller_templates:
             - replace_empty
             - merge
         - question_name: Replace confirm
-          question_description: Streams that the run may delete and replace, or in which a merge may redeliver acknowledged messages.
-            Write each as account > stream, using the account name or ID. If a stream needs confirmation and is not listed, the run
-            stops after the plan. One per line.
+          question_description: Streams that the run may delete and replace, in which a merge may redeliver acknowledged messages, or
+            from which restore_consumers may drop messages. Write each as account > stream, using the account name or ID. If a stream
+            needs confirmation and is not listed, the run stops after the plan. One per line.
           variable: restore_replace_confirm_text
           required: false
           type: textarea

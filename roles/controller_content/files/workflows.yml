@@ -157,6 +157,15 @@ controller_workflows:
           type: textarea
           min: 0
           max: 16384
+        - question_name: Consumers
+          question_description: Durable consumers to return to their backed-up positions, as names, glob patterns or stream > consumer.
+            The run then restores no stream. The plan shows how many messages each consumer skips or receives again. Stop their workers
+            first. One per line.
+          variable: restore_consumers_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
         - question_name: Stream name
           question_description: New name for the restored stream. restore_streams must then list one stream in one account. A bucket
             restored as KV_<bucket> or OBJ_<bucket> can be used alongside the original.
@@ -181,9 +190,9 @@ controller_workflows:
             - replace_empty
             - merge
         - question_name: Replace confirm
-          question_description: Streams that the run may delete and replace, or in which a merge may redeliver acknowledged messages.
-            Write each as account > stream, using the account name or ID. If a stream needs confirmation and is not listed, the run
-            stops after the plan. One per line.
+          question_description: Streams that the run may delete and replace, in which a merge may redeliver acknowledged messages, or
+            from which restore_consumers may drop messages. Write each as account > stream, using the account name or ID. If a stream
+            needs confirmation and is not listed, the run stops after the plan. One per line.
           variable: restore_replace_confirm_text
           required: false
           type: textarea

@@ -10,6 +10,7 @@ restore_planned_sets: "{{ natsops_restore.planned_sets | default({}) if common_j
 restore_before: ""
 restore_streams: ["*"]
 restore_exclude: []
+restore_consumers: []
 restore_stream_name: ""
 restore_on_conflict: fail
 restore_replace_confirm: []

@@ -82,6 +82,16 @@ argument_specs:
         type: list
         elements: str
         default: []
+      restore_consumers:
+        description:
+          - >-
+            Durable consumers to return to their backed-up positions, as names, glob patterns or C(stream > consumer).
+            The run then restores no stream.
+          - The plan shows how many messages each consumer skips or receives again. Stop their workers first.
+        type: list
+        elements: str
+        default: []
+        version_added: 1.4.0
       restore_stream_name:
         description:
           - New name for the restored stream. O(restore_streams) must then list one stream in one account.
@@ -105,8 +115,9 @@ argument_specs:
       restore_replace_confirm:
         description:
           - >-
-            Streams that the run may delete and replace, or in which a merge may redeliver acknowledged messages. Write
-            each as C(account > stream), using the account name or ID.
+            Streams that the run may delete and replace, in which a merge may redeliver acknowledged messages, or from
+            which O(restore_consumers) may drop messages. Write each as C(account > stream), using the account name or
+            ID.
           - If a stream needs confirmation and is not listed, the run stops after the plan.
         type: list
         elements: str

@@ -7,14 +7,20 @@
 from __future__ import annotations
 
 import asyncio
+import concurrent.futures
+import contextlib
 import datetime
+import threading
 import time
 
+import nats
 import pytest
 
 from chaos.driver import kill_at
 from integration import rounds
 from integration.expect import fails, untouched, works
+from integration.restore.test_applications import BARRED
+from integration.restore.test_from_store import NAME, Jobs
 from integration.restore.test_merge import RESTORE, Scene
 from integration.rounds import ask, create_consumers
 from servers import oracle, wait_for
@@ -49,7 +55,8 @@ class Positions(Scene):
             plan = works(RESTORE, self.args(**more), check=True)
         self.done = done = works(RESTORE, self.args(**more))
         assert (plan["status"], done["status"], done["changed"]) == ("would_reset", "reset", True)
-        assert (plan["consumers_reset"], plan["warning_kinds"]) == (done["consumers_reset"], done["warning_kinds"])
+        planned, found = ([{**one, "ack_floor": 0} for one in run["consumers_reset"]] for run in (plan, done))
+        assert (planned, plan["warning_kinds"]) == (found, done["warning_kinds"])
         assert more.get("allow_data_loss") or self.stream() == before
         consumers = oracle.consumers(self.endpoint, "S")
         assert not [name for name in consumers if name.startswith("natsops")]
@@ -186,7 +193,8 @@ def test_a_push_consumer(scene):
     assert oracle.run(receive(2)) == [5, 6]
 
 
-def test_an_interest_stream_keeps_what_another_consumer_needs(scene):
+def test_an_interest_stream_keeps_what_another_consumer_needs(anywhere):
+    scene = anywhere
     scene.create(retention="interest")
     scene.consumer()
     scene.consumer("slow")
@@ -220,7 +228,8 @@ def test_an_interest_stream_keeps_the_messages_of_a_recreated_consumer(scene):
     assert scene.drain("W") == list(range(3, 16))
 
 
-def test_a_work_queue_has_nothing_to_skip_or_redeliver(scene):
+def test_a_work_queue_has_nothing_to_skip_or_redeliver(anywhere):
+    scene = anywhere
     scene.worked(retention="workqueue")
     scene.take("W", 2)
     scene.lose()
@@ -322,3 +331,55 @@ def test_an_account_and_an_earlier_time(scene, mode):
     done = works(ACCOUNT, {**args, "reset_consumers": "S > W,T>*"})
     assert (rounds.statuses(done), done["summary"]["reset"]) == ({"S": "reset", "T": "reset"}, 2)
     assert [scene.take("W", 1, name) for name in names] == [[6], [6], [10]]
+
+
+def test_a_conflict_names_the_option(scene):
+    scene.worked()
+    scene.lose()
+    scene.refuses("stream_exists", "reset_consumers to W", reset_consumers=[])
+
+
+@pytest.mark.min_server("2.14")
+def test_a_missing_permission_is_refused_before_any_change(make_server, tmp_path):
+    scene = Positions(make_server(users=(BARRED,)), tmp_path)
+    scene.worked()
+    scene.lose()
+    scene.refuses("permission_denied", "CONSUMER.RESET.S.W", **scene.endpoint.connection("barred"))
+
+
+def test_from_an_encrypted_object_store(scene):
+    jobs = Jobs(scene.endpoint, scene.home)
+    scene.create(NAME)
+    scene.consumer(stream=NAME, filter_subject=f"{NAME}.a")
+    scene.send(10, f"{NAME}.a")
+    scene.take("W", 6, NAME)
+    jobs.backup()
+    scene.lose(stream=NAME, filter_subject=f"{NAME}.a")
+    for check in (True, False):
+        (stream,) = jobs.run("account_restore", reset_consumers=["W"], check=check)["streams"]
+        assert [one["skipped"] for one in stream["consumers_reset"]] == [6]
+    assert scene.drain("W", NAME) == [7, 8, 9, 10]
+
+
+def test_running_workers_miss_no_message_after_the_position(anywhere):
+    scene = anywhere
+    scene.worked()
+    scene.lose()
+    got, done = [], threading.Event()
+
+    def work():
+        while not done.is_set():
+            # Before 2.14, the consumer is absent for a moment.
+            with contextlib.suppress(nats.errors.Error, oracle.OracleError):
+                got.extend(scene.take("W", 1))
+            done.wait(0.2)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        worker = pool.submit(work)
+        try:
+            wait_for(lambda: got, 20, "the worker")
+            works(RESTORE, scene.args())
+        finally:
+            done.set()
+    worker.result()
+    assert {*got, *scene.drain("W")} >= set(range(7, 16))

@@ -13,6 +13,9 @@ consumer_missing_replicas:
   step-down: cluster/test_advice.py::test_an_older_server_leads_a_stream
 consumer_moving:
   step-down: cluster/test_advice.py::test_an_older_server_leads_a_stream
+consumer_position_lost:
+  assess: runbooks/test_consumer_positions.py::test_the_newest_backup_is_from_after_the_loss
+  restore: runbooks/test_consumer_positions.py::test_a_power_cut_takes_positions_and_leaves_the_streams
 jetstream_disabled:
   df: cluster/test_full_disks.py::test_a_full_disk_that_nobody_knows_of
 loss_unproven:

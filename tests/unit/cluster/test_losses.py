@@ -228,6 +228,37 @@ def test_consumers() -> None:
     assert not find_losses([now(consumers={"a": 10, "b": 20, "c": 1})], [before], [])
 
 
+def test_lost_positions_name_the_backup_that_has_them() -> None:
+    older = Earlier(now(consumers={"a": 20, "b": 40, "c": 5}), 1000.0, BACKUP.path)
+    saved = Earlier(now(consumers={"a": 25, "b": 30, "c": 9, "d": 7}), 2000.0, proves=True)
+    newest = Earlier(live := now(consumers={"a": 2, "b": 3, "c": 6}), 3000.0, "/r/APP/20261128T000000Z/S")
+    found = find_losses([live], [newest], [saved], older=lambda _key, test: older if test(older) else None)
+    # b was rewound on purpose after the older backup, and c is past it.
+    assert {one.backup: [name[-1] for name in one.objects] for one in found} == {
+        BACKUP.path: ["a"],
+        "": ["b", "c", "d"],
+    }
+    assert found[0].remedy == Mentions("restore_set=20261127T000000Z", "restore_consumers=a", "assess_given_up")
+    assert "restore_consumers" not in found[1].remedy
+
+
+@pytest.mark.parametrize(
+    ("live", "last_seq", "until", "is_reported"),
+    [
+        ({"a": 5}, 6, 1500.0, False),
+        ({"a": 4}, 6, 1500.0, True),
+        ({}, 1, 1500.0, True),
+        ({}, 0, 1500.0, False),
+        ({}, None, None, False),
+        ({"a": 5}, 6, 500.0, True),
+    ],
+)
+def test_an_accepted_position_covers_no_further_loss(live, last_seq, until, is_reported) -> None:
+    before = Earlier(now(consumers={"a": 20}), 1000.0, BACKUP.path)
+    accepted = [Accepted("APP > S", "a", last_seq, until)]
+    assert bool(find_losses([now(consumers=live)], [before], [], accepted=accepted)) is is_reported
+
+
 DRAINED, EMPTY = now(messages=0, first_seq=51, first_ts=0, created=7), State("APP", "S", created=7)
 AGED, RING = {"max_age": 800 * SECOND}, {"max_msgs": 50}
 

@@ -54,11 +54,17 @@ Login = t.Callable[[str], t.Optional[t.AsyncContextManager[tuple[JetStream, str]
 
 def given_up(context: Context, accounts: AccountIndex) -> list[Accepted]:
     """The streams of `given_up`, with or without `@ SEQUENCE` and `@ TIME`. Raises OptionsError for wrong entries."""
-    # Runbooks store entries with a time. Before 1.3.0, those had the account's name at that time.
-    return [
-        dataclasses.replace(one, account=(accounts.of_stored if one.until else accounts.of_input)(one.account))
-        for one in map(parse_given_up, context.params["given_up"])
-    ]
+    found = []
+    for one in map(parse_given_up, context.params["given_up"]):
+        # Runbooks store entries with a time. Before 1.3.0, those had the account's name at that time.
+        lookup = accounts.of_stored if one.until else accounts.of_input
+        account = lookup(one.account)
+        if account == one.account and _BETWEEN in account:
+            # The entry of a consumer.
+            owner, _between, stream = account.rpartition(_BETWEEN)
+            account = f"{lookup(owner)}{_BETWEEN}{stream}"
+        found.append(dataclasses.replace(one, account=account))
+    return found
 
 
 def parse_given_up(label: str) -> Accepted:

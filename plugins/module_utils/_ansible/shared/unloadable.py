@@ -11,7 +11,7 @@ import typing as t
 
 from ..._cluster.accounts import AccountIndex
 from ..._cluster.findings import unloadable
-from ..._cluster.findings.finding import CRITICAL, Finding
+from ..._cluster.findings.finding import CRITICAL, POSITION_LOST, Finding
 from ..._cluster.picture.model import Picture
 from ..._nats.errors import NatsError
 from ..module import Context
@@ -23,7 +23,7 @@ async def unloadable_streams(
 ) -> list[unloadable.Unloadable]:
     """All that the servers or the accounts reveal. Only accounts that seem to have lost something are asked."""
     # A server stops a stream for a consumer that it does not support, and then reports it without consumers.
-    grave = (one for one in found if one.severity == CRITICAL or one.id == "consumer_position_lost")
+    grave = (one for one in found if one.severity == CRITICAL or one.id == POSITION_LOST)
     labels = {label for one in grave for label in one.objects[:1]}
     streams = unloadable.unloadable_in(picture, labels)
     suspects = labels - {one.label for one in streams}

@@ -14,6 +14,8 @@ SEVERITIES = (CRITICAL, WARNING, INFO)
 CERTAIN_LOSSES = ("stream_lost", "stream_recreated", "stream_behind")
 #: Those about a loss that can be deliberate or is uncertain. They are warnings.
 POSSIBLE_LOSSES = ("stream_purged", "stream_incomplete", "loss_unproven")
+#: Its objects are consumers, and its `backup` has their positions. No message is lost.
+POSITION_LOST = "consumer_position_lost"
 
 
 @dataclasses.dataclass(frozen=True)

@@ -10,6 +10,7 @@ Servers call such a stream healthy. The verdict decides what is a loss; this fil
 from __future__ import annotations
 
 import dataclasses
+import functools
 import math
 import typing as t
 
@@ -181,7 +182,8 @@ def find_losses(
             if reset := [one.earlier for one in current if one.verdict.is_broken and not losses]:
                 found.append(_reset(max(reset, key=lambda one: one.taken)))
             elif now is not None:
-                found.extend(_consumers(now, [one for one in judged if not one.earlier.recovery_point], last_merge))
+                newest = [one for one in judged if not one.earlier.recovery_point]
+                found.extend(_consumers(now, newest, last_merge, older, confirmed, accounts))
         unnamed = (one for one in relevant if not (one.earlier.path and one in unaccepted))
         # Without a log, a replacement looks like a merge after the loss of those messages.
         replaced = (one for one in judged if one not in relevant and not one.earlier.evidence.restores)
@@ -489,19 +491,65 @@ def _name_taken(backup: Earlier, accounts: AccountIndex) -> str:
     return name if accounts.of_login(name) != owner else ""
 
 
-def _consumers(now: State, compared: t.Iterable[_Loss], last_merge: t.Callable[[State], int]) -> t.Iterator[Finding]:
-    """Consumers that are gone or went back, while their stream has all its messages."""
-    back: dict[str, str] = {}
-    for one, verdict in compared:
-        may_be_merged = verdict.merged or verdict.kind is Kind.UNKNOWN or last_merge(now) > one.taken * 1e9
-        for name, floor in one.state.consumers.items():
-            if name not in now.consumers:
-                back.setdefault(name, f"{name} no longer exists, but had ack floor {floor} in {one.source}")
-            elif now.consumers[name] < floor and not may_be_merged:
-                text = f"{name} has ack floor {now.consumers[name]}, but had {floor} in {one.source}"
-                back.setdefault(name, text)
-    if back:
-        labels = tuple(f"{now.label} > {name}" for name in sorted(back))
-        detail = f"{'; '.join(back[name] for name in sorted(back)[:6])}."
-        remedy = "Expect redelivery of acknowledged messages. If this was intentional, no action is needed."
-        yield Finding("consumer_position_lost", WARNING, labels, detail, remedy)
+def _consumers(
+    now: State,
+    compared: t.Sequence[_Loss],
+    last_merge: t.Callable[[State], int],
+    older: Older,
+    accepted: t.Mapping[Key, list[Accepted]],
+    accounts: AccountIndex,
+) -> t.Iterator[Finding]:
+    """Consumers that are gone or went back, while their stream has all its messages. One finding for each backup.
+
+    `accepted` has a consumer as a stream in the account `ACCOUNT > STREAM`. Its `last_seq` is above the lowest ack
+    floor that was accepted, or 0 for any position and for a deletion.
+    """
+
+    def is_ahead(source: Earlier, verdict: Verdict, name: str) -> bool:
+        floor, live = source.state.consumers.get(name), now.consumers.get(name)
+        if floor is None or any(
+            source.taken <= (one.until or math.inf) and (one.last_seq or 0) <= (0 if live is None else live + 1)
+            for one in accepted.get((now.label, name), ())
+        ):
+            return False
+        may_be_merged = verdict.merged or verdict.kind is Kind.UNKNOWN or last_merge(now) > source.taken * 1e9
+        # Positions before the first message mean the same.
+        return live is None or (max(live, now.first_seq - 1) < floor and not may_be_merged)
+
+    def restores(backup: Earlier, name: str, seen: Earlier) -> bool:
+        state, floor = backup.state, backup.state.consumers.get(name)
+        if not backup.path or floor is None or not (state.durables is None or name in state.durables):
+            return False
+        # A still earlier backup with a higher position is from before a deliberate reset.
+        if floor > now.last_seq or (backup.taken < seen.taken and floor > seen.state.consumers[name]):
+            return False
+        verdict = judge(state, now, backup.evidence)
+        return is_ahead(backup, verdict, name) and verdict.descends and not verdict.reused
+
+    newest_first = sorted(compared, key=lambda one: -one.earlier.taken)
+    by_backup: dict[str, dict[str, str]] = {}
+    for name in sorted({name for one in compared for name in one.earlier.state.consumers}):
+        ahead = [one.earlier for one in newest_first if is_ahead(*one, name)]
+        if not ahead:
+            continue
+        # The newest backup can be from after the loss. Then only the saved cluster state shows it.
+        backup = next((one for one in ahead if restores(one, name, one)), None)
+        backup = backup or older(now.key, functools.partial(restores, name=name, seen=ahead[0]))
+        seen = backup or ahead[0]
+        then = f"{seen.state.consumers[name]} in {seen.source}"
+        text = f"{name} no longer exists, but had ack floor {then}"
+        if name in now.consumers:
+            text = f"{name} has ack floor {now.consumers[name]}, but had {then}"
+        by_backup.setdefault(seen.path if backup else "", {})[name] = text
+    for path, texts in by_backup.items():
+        labels = tuple(f"{now.label} > {name}" for name in texts)
+        detail = f"{'; '.join(list(texts.values())[:6])}."
+        remedy = f"If this was intentional, accept it: {commands.run('assess', {'assess_given_up': list(labels)})}."
+        if path:
+            detail += f" Backup {path} has {'these positions' if len(texts) > 1 else 'that position'}."
+            (reset,) = commands.reset_consumers({path: list(texts)}, accounts.for_command(now.account))
+            remedy = f"Stop the workers, then restore the positions: {reset}. {remedy}"
+        else:
+            detail += f" No backup has {'these positions' if len(texts) > 1 else 'that position'}."
+            remedy = f"Recreate missing consumers, and expect redelivery of acknowledged messages. {remedy}"
+        yield Finding("consumer_position_lost", WARNING, labels, detail, remedy, path)

@@ -22,7 +22,7 @@ from ..._base.paths import is_address, is_transient
 from ..._nats.release_lines import ServerText
 from ..picture.model import Picture, Server
 from ..picture.views import Json
-from .finding import CRITICAL, Finding
+from .finding import CRITICAL, POSITION_LOST, Finding
 
 _NOT_RECOVERED, _STORE_FAILED, _NO_ACCOUNT, _OFFLINE = "not_recovered", "store_failed", "account_unknown", "offline"
 _CAUSES = {
@@ -134,7 +134,9 @@ def instead_of(found: t.Iterable[Finding], unloadable: t.Iterable[Unloadable]) -
     for finding in found:
         about = {label if label in streams else label.rpartition(" > ")[0] for label in finding.objects}
         if about and about <= streams.keys():
-            backups.update(dict.fromkeys(about if finding.backup else (), finding.backup))
+            backups.update(
+                dict.fromkeys(about if finding.backup and finding.id != POSITION_LOST else (), finding.backup)
+            )
         else:
             kept.append(finding)
     own = []

@@ -58,7 +58,7 @@ class Way(enum.Enum):
 
 @dataclasses.dataclass(frozen=True)
 class Reset:
-    """One selected consumer. `start`: the sequence that the server is asked to deliver first.
+    """One selected consumer. `start`: the sequence that the server is asked to deliver first; 0 for its own choice.
 
     `old`, `delivered`: the position of the `live` consumer, and the last sequence that it was sent.
     """
@@ -87,6 +87,7 @@ class Reset:
             "action": self.way.value,
             "old_position": self.old if self.live else None,
             "new_position": self.old if self.way is Way.NONE else self.new,
+            "ack_floor": ack_floor(self.live) if self.live and self.way is Way.NONE else None,
             **{key: one.messages for key, one in counts.items()},
             "exact": all(one.exact for one in counts.values()),
         }
@@ -125,6 +126,11 @@ class ResetPlan(t.NamedTuple):
     @property
     def changes(self) -> list[Reset]:
         return [one for one in self.resets if one.way is not Way.NONE]
+
+
+def ack_floor(consumer: ConsumerInfo) -> int:
+    """As the server shows it. Before 2.14, that is 0 until the first acknowledgement."""
+    return int(consumer.ack_floor.get("stream_seq") or 0)
 
 
 def refused(stream: str, why: str, error: str) -> RestoreError:
@@ -293,6 +299,8 @@ def _counted(js: JetStream, info: StreamInfo, one: Reset, saved: Saved, counts: 
             f"{one.new} in the backup, out of order. They are delivered again."
         )
         notes.append(_again(one, stream, text, "out_of_order", (one.new + 1, sent), acknowledged))
+    if one.live is None and info.config.get("retention") == "workqueue" and not skipped.messages:
+        one = dataclasses.replace(one, start=0)  # its first message is after the position anyway
     if one.way is not Way.MOVE and _needs_other_policy(js, info, one):
         notes.append(note_on_policy(stream, name))
     return dataclasses.replace(one, skipped=skipped, redelivered=again, notes=tuple(notes))

@@ -36,7 +36,7 @@ from ..live.marker import RestoreLock
 from ..merge.stored import Stored
 from ..outcome import check_warnings
 from ..preflight.orphans import refusal_for
-from .plan import Reset, ResetPlan, Way, live_position, plan_resets, refused
+from .plan import Reset, ResetPlan, Way, ack_floor, live_position, plan_resets, refused
 
 
 @contextlib.asynccontextmanager
@@ -164,8 +164,9 @@ async def _verified(js: JetStream, plan: ResetPlan, result: RestoreResult) -> Re
     if not result.changed:
         return result
     info, notes = await js.stream_info(plan.info.name), list(result.warnings)
+    live = {one["consumer"]: await js.consumer_info(info.name, one["consumer"]) for one in result.consumers_reset}
     for one in plan.changes:
-        now = await js.consumer_info(info.name, one.name)
+        now = live[one.name]
         found = max((await live_position(js, info, now))[0], info.state.first_seq - 1)
         if one.start and found < min(one.new, info.last_seq):
             raise RestoreError(
@@ -181,5 +182,6 @@ async def _verified(js: JetStream, plan: ResetPlan, result: RestoreResult) -> Re
         state=info.state,
         consumers=info.state.consumer_count,
         consumers_created=tuple(one["consumer"] for one in result.consumers_reset if one["action"] == Way.CREATE.value),
+        consumers_reset=tuple({**one, "ack_floor": ack_floor(live[one["consumer"]])} for one in result.consumers_reset),
         warnings=tuple(notes),
     )

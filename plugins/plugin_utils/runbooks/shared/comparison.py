@@ -20,6 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import (
     CERTAIN_LOSSES,
+    POSITION_LOST,
     POSSIBLE_LOSSES,
 )
 
@@ -314,10 +315,15 @@ def _after_failure(facts: ClusterFacts, report: Draft, about: t.Collection[str])
 def restores_for(found: t.Iterable[Finding]) -> list[str]:
     """The commands that bring back what these findings call lost."""
     by_time: dict[str, dict[str, str]] = {}
+    consumers: dict[str, list[str]] = {}
     for one in (one for one in found if one.get("backup")):
-        by_time.setdefault(one.get("recovery_point", ""), {})[one["backup"]] = one.get("on_conflict", "")
+        if one["id"] == POSITION_LOST:
+            consumers.setdefault(one["backup"], []).extend(label.rpartition(" > ")[2] for label in one["objects"])
+        else:
+            by_time.setdefault(one.get("recovery_point", ""), {})[one["backup"]] = one.get("on_conflict", "")
     newest_first = sorted(by_time, key=lambda at: (not at, at), reverse=True)
-    return [command for at in newest_first for command in commands.restore_from(by_time[at], before=at)]
+    restores = [command for at in newest_first for command in commands.restore_from(by_time[at], before=at)]
+    return [*restores, *commands.reset_consumers(consumers)]
 
 
 def last_seen(facts: ClusterFacts) -> Picture:

@@ -115,6 +115,8 @@ class Source(t.TypedDict, total=False):
     account: str
     into: str
     stream_name: str
+    #: The entries of `restore_consumers` for this account.
+    consumers: list[str]
     set: str
     path: str
 

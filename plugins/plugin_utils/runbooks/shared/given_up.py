@@ -98,6 +98,12 @@ def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
     index, resolved = accounts.of_cluster(cluster), cluster.get("given_up_ids") or {}
     ends = {(index.id_of(one["account"]), one["stream"]): one["last_seq"] for one in cluster["streams"]}
     purged = {(index.id_of(one["account"]), one["stream"]): one["count"] for one in cluster.get("purges") or ()}
+    # The entry of a consumer has the sequence after its ack floor, so that a further loss is reported.
+    starts = {
+        (f"{stream['account']} > {stream['stream']}", one["consumer"]): one.get("ack_floor", 0) + 1
+        for stream in cluster["streams"]
+        for one in stream.get("consumers", ())
+    }
     now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(server_time_of(cluster) - 1))
     found = []
     for label in labels:
@@ -106,6 +112,9 @@ def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
         key = (resolved.get(label) or index.id_of(account), stream)
         until = limits[1] if len(limits) > 1 else now
         only_purges = bool(limits) and limits[0].startswith(PURGES)
+        if key in starts and not only_purges:
+            found.append((until, (key, ""), up_to(*key, limits[0] if limits else starts[key])))
+            continue
         if key in ends and (only_purges or not limits):
             limit = limits[0] if limits else f"{PURGES} {purged.get(key, 0)}"
             found.append((until, (key, PURGES), f"{key[0]} > {key[1]} @ {limit}"))

@@ -94,6 +94,7 @@ _MEANING: Json = {
     "before": "",
     "streams": ["*"],
     "exclude": [],
+    "consumers": [],
     "stream_name": "",
     "on_conflict": "fail",
     "push_accounts": [],
@@ -284,7 +285,7 @@ def _origins_first(sources: list[Source], backups: t.Iterable[SourceBackup]) -> 
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore import order  # noqa: PLC0415
 
     configs: dict[str, list[t.Mapping[str, t.Any]]] = {one["account"]: [] for one in sources}
-    for one in backups:
+    for one in (one for one in backups if one["account"] in configs):
         configs[one["account"]].append(one.get("config") or {})
     levels = order.account_levels(configs)
     return sorted(sources, key=lambda one: levels[one["account"]])
@@ -359,6 +360,8 @@ def _stored(ask: Ask, own: RestoreVariables, account: str) -> Backups:
 def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
     """The call, so that it neither replaces nor merges a stream that changes after the plan: nobody confirmed that."""
     options, streams = call["options"], preview.get("streams") or [preview]
+    if "reset_consumers" in options:
+        return _resets_as_planned(call, streams)
     if options["on_conflict"] not in _OVERWRITING:
         return call
     if all(one.get("status") in ("unchanged", "skipped") for one in streams):
@@ -374,8 +377,26 @@ def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
     return {**call, "options": {**options, "exclude": exclude} if intact else options, "intact": intact}
 
 
+def _resets_as_planned(call: RestoreCall, streams: t.Sequence[RestoredStream]) -> RestoreCall:
+    """The call for only the streams whose consumers the plan changes. It drops messages only if the plan does."""
+    planned = [one for one in streams if one.get("status") == "would_reset"]
+    intact = [one for one in streams if one.get("status") == "unchanged"]
+    if not planned:
+        return {**call, "kind": "none", "intact": intact}
+    consumers = [(one["stream"], each) for one in planned for each in one["consumers_reset"]]
+    options = {
+        **call["options"],
+        "reset_consumers": [f"{stream} > {one['consumer']}" for stream, one in consumers],
+        "allow_data_loss": any(one["dropped"] for _stream, one in consumers),
+    }
+    return {**call, "options": options, "intact": intact}
+
+
 def _call(source: Source, own: RestoreVariables, options: Json, info: Backups) -> RestoreCall:
     """Which module restores a source, an account or one stream under another name, and with what options."""
+    if source.get("consumers"):
+        # The plan has to count what a queue would drop. The runbook asks for the consent.
+        options = {**options, "reset_consumers": source["consumers"], "allow_data_loss": True}
     if not source["stream_name"]:
         wanted = {key: own[key] for key in ("streams", "exclude", "on_conflict")}
         which = {"before": _until_now(own["before"], info)} if own["before"] else {"set": source["set"]}
@@ -600,10 +621,14 @@ def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[S
                 effect += f", after a safety backup to {kept.get('path')} ({text.size(kept.get('bytes') or 0)})"
             effect += _reached(one) + expiry_effect(one)
             step = one["status"].removeprefix("would_")
-            where = f"backup set {source['set']}" if source["set"] else "backup"
-            where += f" of account {source['account']}" if source["account"] != source["into"] else ""
-            plan.append({"step": step, "object": label(run, one), "reason": where, "effect": effect})
+            plan.append({"step": step, "object": label(run, one), "reason": source_text(source), "effect": effect})
     return plan
+
+
+def source_text(source: Source) -> str:
+    """The backups of a source, for a plan."""
+    where = f"backup set {source['set']}" if source["set"] else "backup"
+    return f"{where} of account {source['account']}" if source["account"] != source["into"] else where
 
 
 def _merge_effect(merge: Merge, *, done: bool) -> str:

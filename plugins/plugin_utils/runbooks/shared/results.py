@@ -96,6 +96,7 @@ class Group(t.TypedDict, total=False):
 class Consumer(Group, total=False):
     consumer: str
     durable: bool
+    ack_floor: int
 
 
 class Stream(Group, total=False):
@@ -455,6 +456,18 @@ class Merge(t.TypedDict, total=False):
     held_seconds: float
 
 
+class ResetConsumer(t.TypedDict):
+    consumer: str
+    action: str
+    old_position: int | None
+    new_position: int
+    ack_floor: int | None
+    skipped: int
+    redelivered: int
+    dropped: int
+    exact: bool
+
+
 class RestoredStream(t.TypedDict, total=False):
     stream: str
     status: str
@@ -469,6 +482,7 @@ class RestoredStream(t.TypedDict, total=False):
     safety_backup: SafetyBackup
     lost: Overwritten
     merge: Merge
+    consumers_reset: list[ResetConsumer]
     warning_kinds: list[str]
     error: str
 
