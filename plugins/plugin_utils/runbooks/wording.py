@@ -22,9 +22,9 @@ _OPTIONS = (
 )
 _WORDS = "|".join(one for one in _OPTIONS if "_" not in one)
 _COMPOUNDS = "|".join(one for one in _OPTIONS if "_" in one)
-# A single word is an option only after the verb "set".
+# A single word is an option only after the verb "set". "Remove" also has other objects, such as replicas.
 _ASKED = re.compile(
-    rf"(?:(?<=\b[Ss]et )(?<!backup set )(?:{_WORDS})|(?<![^\s(])(?:{_COMPOUNDS}))(?![\w/=-])"
+    rf"(?:(?<=\b[Ss]et )(?<!backup set )(?:{_WORDS})|(?<=\bremove )redeliver|(?<![^\s(])(?:{_COMPOUNDS}))(?![\w/=-])"
     r"(?P<merge>(?::| to) merge\b)?"
 )
 # Whichever runbook reports an expiry, the remedy is a run of restore.

@@ -83,7 +83,7 @@ def test_a_backup_does_not_hide_a_loss(make_server: MakeServer, tmp_path: Path) 
 
     # One command for both settles it for good, also for those who have the earlier picture.
     (command,) = re.findall(r".*(ansible-playbook .*given_up.*)\.$", found["APP > GAPS"]["remedy"])
-    confirmed = runbooks.paste(command.replace("APP > GAPS", "APP > [EG]*") + " -e @backup.json")
+    confirmed = runbooks.paste(command.replace("APP>GAPS", "APP>[EG]*") + " -e @backup.json")
     assert confirmed.code == 0, confirmed.output
     assert losses() == losses(last_picture=str(earlier)) == {}
     assert lost(runbooks.run("assess")) == {}

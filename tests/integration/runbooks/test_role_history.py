@@ -128,7 +128,7 @@ def test_a_job_names_the_workflow(runbooks):
     shown = runbooks.run("history", history_streams=["ORDERS"], awx_job_id=1)
     (launch,) = shown.report["next"]
     assert re.fullmatch(
-        r"workflow NATS restore with approval with Account: APP; Before: \S+Z; Streams: ORDERS; On conflict: merge",
+        r"workflow NATS restore with approval with Account: APP; Streams: ORDERS; Before: \S+Z; On conflict: merge",
         launch,
     )
 
