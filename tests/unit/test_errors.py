@@ -65,7 +65,7 @@ def rows(text: str) -> list[list[str]]:
 
 _PARTS = re.split(
     "## Retired codes|## Warnings|## Notices|## Repository problems",
-    DOCUMENT.partition("## Glossary")[0],
+    DOCUMENT.partition("## Findings")[0],
 )
 ERRORS, RETIRED, WARNINGS, OF_NOTICES, OF_REPOSITORY = (rows(part) for part in _PARTS)
 

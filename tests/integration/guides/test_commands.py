@@ -19,7 +19,6 @@ import yaml
 
 from guides.blocks import ROOT, Block, blocks
 from guides.blocks import block as block_with
-from guides.playbooks import inline_commands
 from guides.workplace import INVENTORY, Workplace, newest_report
 from servers import Cluster, Options, oracle
 from servers.fixtures import MakeCluster
@@ -37,10 +36,10 @@ CALM = [
     "docs/verify.md",
     f"{REPAIR}#evacuate",
 ]
-# The pages that begin with a loss, and the runbook that README.md names for it.
+# The pages that begin with a loss.
 LOSSES = {f"{RUNBOOKS}node_loss.md", f"{REPAIR}#salvage", f"{RUNBOOKS}quorum_loss.md"}
 ELSEWHERE = {
-    "README.md": "test_quick_start.py runs them",
+    "README.md": "test_quick_start.py runs them, and test_a_server_is_gone the one for an outage",
     "docs/backup_host.md": "they need a disposable host; test_role_backup_host.py runs them",
     "docs/tutorial.md": "they need a disposable host; test_tutorial.py runs them",
     "docs/cli.md": "test_cli.py",
@@ -190,15 +189,13 @@ def test_tasks_and_plays(calm: Workplace) -> None:
 def test_a_server_is_gone(backed_up: Workplace) -> None:
     cluster = backed_up.cluster
     assert isinstance(cluster, Cluster)
-    (assess,) = readme("assess")
+    assess = block_with("README.md", "natsops.jetstream.assess").text.strip()
     backed_up.output(f"nats pub audit.new late --jetstream --count 7 && {assess}")
     cluster.node("n2").kill()
     cluster.node("n2").wipe()
     cluster.wait_meta_leader()  # a runbook refuses during an election
     cluster.stream_leader("ORDERS")
     backed_up.output(assess)
-    for command in readme("node_loss"):
-        backed_up.output(command)
     for block in of_page(f"{RUNBOOKS}node_loss.md"):
         backed_up.output(block.text)
     assert (messages(backed_up, "ORDERS"), messages(backed_up, "AUDIT")) == (50, 50)
@@ -228,8 +225,6 @@ def test_the_quorum_is_gone(backed_up: Workplace) -> None:
     for name in ("n2", "n3"):
         cluster.node(name).kill()
         cluster.node(name).wipe()
-    for command in readme("quorum_loss"):
-        backed_up.output(command)
     for block in of_page(f"{RUNBOOKS}quorum_loss.md"):
         backed_up.output(block.text)
     assert messages(backed_up, "ORDERS") == 50
@@ -245,8 +240,6 @@ def test_everything_is_gone(backed_up: Workplace) -> None:
     for node in cluster.nodes:
         node.wipe()
     cluster.start()
-    for command in readme("cluster_loss"):
-        backed_up.output(command)
     (block,) = [one for one in SCRIPTS if one.page == "docs/restore.md" and ".cluster_loss " in one.text]
     backed_up.output(block.text)
     assert (messages(backed_up, "ORDERS"), messages(backed_up, "AUDIT")) == (50, 50)
@@ -318,12 +311,3 @@ def test_migration_to_a_new_cluster(make_cluster: MakeCluster, tmp_path: Path) -
         assert oracle.dump(new, stream) == oracle.dump(old, stream)
     assert oracle.stream_info(new, "ORDERS")["cluster"]["name"] == "EAST"
     assert "str seq: 21 " in place.output("nats consumer next ORDERS worker")
-
-
-def readme(verb: str) -> list[str]:
-    """The command that README.md names for a loss."""
-    found = {
-        command for page, command in inline_commands() if page == "README.md" and f"natsops.jetstream.{verb}" in command
-    }
-    assert found
-    return sorted(found)
