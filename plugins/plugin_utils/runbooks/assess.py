@@ -24,6 +24,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, finish, run
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import (
     CERTAIN_LOSSES,
+    POSITION_LOST,
     POSSIBLE_LOSSES,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
@@ -632,7 +633,8 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
 
 def _acceptance(found: t.Iterable[Finding]) -> list[str]:
     """The step for losses that were deliberate, or that nothing can undo."""
-    labels = sorted({one["objects"][0] for one in found if one["id"] in (*CERTAIN_LOSSES, *POSSIBLE_LOSSES)})
+    losses = (*CERTAIN_LOSSES, *POSSIBLE_LOSSES, POSITION_LOST)
+    labels = sorted({label for one in found if one["id"] in losses for label in one["objects"]})
     return [f"# To accept the loss instead: {run('assess', {'assess_given_up': labels})}"] if labels else []
 
 

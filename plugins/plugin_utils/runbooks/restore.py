@@ -345,8 +345,12 @@ def conclude(facts: Facts) -> Draft:
         astray = [one for run in shown for one in run["result"].get("stray_copies") or ()]
         repairs = strays.repairs(one for run in shown for one in run["result"].get("unloadable_streams") or ())
         report["next"] = [*strays.steps(astray, str(facts.get("saved_in"))), *repairs] or report["next"]
+        report["next"] = report["next"] or _after_conflicts(shown, again)
         report["failure"] = facts.get("failure") or restoring.describe_failures(runs)
         return restoring.close(report, facts, runs)
+    if check and plan and decision["confirmed"]:
+        # With the planned sets, so that a backup in between does not change what is restored.
+        report["next"] = [commands.run("restore", {**again, "restore_replace_confirm": facts["replace_confirm"]})]
     if facts.get("consumers"):
         report.update(_outcome_of_resets(facts, shown, again))
         return restoring.close(report, facts, shown)
@@ -372,6 +376,20 @@ def conclude(facts: Facts) -> Draft:
     if plan:
         report["sentence"] += restoring.describe_lacking(restoring.lacking(shown)) + restoring.describe_skipped(rows)
     return _with_earlier_losses(restoring.close(report, facts, shown), facts)
+
+
+def _after_conflicts(previews: t.Sequence[RestoreRun], again: Json) -> list[str]:
+    """The ways on if streams exist and differ from their backups. Both begin with a plan."""
+    results = (one for run in previews for one in (run["result"], *restoring.streams_of(run)))
+    if not any(one.get("error") == "stream_exists" for one in results):
+        return []
+    chosen = {name: value for name, value in again.items() if name != "restore_planned_sets"}
+    merge, replace = (commands.run("restore", {**chosen, "restore_on_conflict": how}) for how in ("merge", "replace"))
+    return [
+        "# To restore the missing messages and keep the newer ones:",
+        f"{merge} --check",
+        f"# To delete the streams and restore their backups instead: {replace}",
+    ]
 
 
 def _outcome_of_resets(facts: Facts, runs: t.Sequence[RestoreRun], again: Json) -> Draft:

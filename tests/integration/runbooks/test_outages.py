@@ -107,6 +107,7 @@ def stocked(make_cluster, apps, tmp_path, size=3):
     return cluster, app, books
 
 
+@pytest.mark.slow
 def test_a_dead_node(make_cluster, apps, tmp_path):
     cluster, app, books = stocked(make_cluster, apps, tmp_path)
     cluster.node("n2").kill()

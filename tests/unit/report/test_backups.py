@@ -548,7 +548,7 @@ def test_a_merge_is_confirmed_only_where_jobs_may_come_again() -> None:
     merge: dict[str, Any] = {"returned": 5, "kept": 2, "removed": {"max_msgs": 1}, "jobs_again": 0}
     planned = play("restore", repository(would("would_merge", merge=merge)), check=True, on_conflict="merge")
     assert planned["plan"][0]["effect"] == Mentions("5 messages", "2 live messages", "max_msgs", "1 message")
-    assert planned["next"] == []
+    assert planned["next"] == ["ansible-playbook natsops.jetstream.restore -e restore_on_conflict=merge"]
 
     queue = repository(would("would_merge", merge={**merge, "jobs_again": 5}))
     asked = play("restore", queue, on_conflict="merge")

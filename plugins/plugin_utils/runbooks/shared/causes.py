@@ -12,6 +12,10 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, count_of, is_or_are, listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import (
+    CERTAIN_LOSSES,
+    POSITION_LOST,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import Cause
 
 from . import cluster, verdict
@@ -33,7 +37,8 @@ _OF_DOWN_SERVERS = frozenset(
 #: Findings that it causes if their stream or consumer has a replica there.
 _OF_THEIR_GROUPS = ("stream_no_leader", "consumer_no_leader", "backup_carried")
 _MOST_NAMES, _MOST_DETAILS = 3, 2
-_RESTORE = "Run the commands under next."
+_RESTORE = "Restore the data with the commands under next."
+_RESET = "Stop the workers, then restore the positions with the command under next."
 
 
 class Grouped(t.NamedTuple):
@@ -58,9 +63,13 @@ def group(facts: ClusterFacts, findings: t.Iterable[Finding], mirrors: t.Mapping
         explained, found = [one for one in found if is_explained(one)], [one for one in found if not is_explained(one)]
     alike: dict[tuple[str, str, bool], list[Finding]] = {}
     for one in found:
-        alike.setdefault((one["severity"], one["id"], bool(one.get("backup"))), []).append(one)
+        from_mirror = one["id"] in (*CERTAIN_LOSSES, "stream_purged") and one["objects"][0] in mirrors
+        # Its remedy has a command for this one stream. The commands under next are for all of them.
+        is_restorable = bool(one["remedy"] and (one.get("backup") or from_mirror))
+        alike.setdefault((one["severity"], one["id"], is_restorable), []).append(one)
     outage = _outage(facts, picture, explained, mirrors) if explained else None
-    return Grouped([*filter(None, [outage]), *map(_of_one_kind, alike.values())], outage, found)
+    others = (_of_one_kind(each, is_restorable=key[2]) for key, each in alike.items())
+    return Grouped([*filter(None, [outage]), *others], outage, found)
 
 
 def _explained_by_outage(picture: Picture) -> t.Callable[[Finding], bool]:
@@ -147,12 +156,12 @@ def _counted(labels: t.Sequence[str], noun: str) -> str:
     return f"{count(len(labels), noun)} ({listing(labels, _MOST_NAMES)})"
 
 
-def _of_one_kind(found: t.Sequence[Finding]) -> Cause:
+def _of_one_kind(found: t.Sequence[Finding], *, is_restorable: bool) -> Cause:
     first = found[0]
     objects = dict.fromkeys(name for one in found for name in one["objects"])
     remedy = first["remedy"]
-    if first.get("backup"):
-        remedy = _RESTORE
+    if is_restorable:
+        remedy = _RESET if first["id"] == POSITION_LOST else _RESTORE
     elif any(one["remedy"] != remedy for one in found):
         remedy = f"For {listing(first['objects'], 1)}: {remedy} The report has the remedies for the others."
     title = verdict.named(first["id"], objects)
