@@ -88,7 +88,10 @@ def test_a_disk_that_came_back_empty(make_cluster: Any, apps: list[kit.App], tmp
         assert LOSSES & kit.findings(module) == {"stream_recreated", "stream_lost"}, module["findings"]
 
     # What it says to run brings back what the older set has, and keeps the new messages.
-    follow(runbooks, used, "restore")
+    streams, consumers = (one for one in used.report["next"] if "natsops.jetstream.restore " in one)
+    runbooks.follow(streams)
+    runbooks.follow(consumers)
+    assert app.api("CONSUMER.INFO.KEPT.reader")["num_pending"] == 20
     state = app.api("STREAM.INFO.ONE")["state"]
     assert (state["messages"], state["last_seq"]) == (110, 110)
     assert app.api("STREAM.INFO.GONE")["state"]["messages"] == 5
