@@ -270,8 +270,9 @@ def _with_streams(picture: Picture) -> set[str]:
 
 
 def _account_of(finding: Finding) -> str:
-    """The account of a finding about streams."""
-    return finding["objects"][0].rpartition(" > ")[0] if finding["objects"] else ""
+    """The account of a finding about streams, or about the positions of consumers."""
+    account = finding["objects"][0].rpartition(" > ")[0] if finding["objects"] else ""
+    return account.rpartition(" > ")[0] if finding["id"] == POSITION_LOST else account
 
 
 def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
@@ -420,6 +421,11 @@ def why_not_kept(facts: Facts) -> str:
         return "only part of the cluster was visible"
     if any(one["id"] in comparison.LOSSES for one in picture.get("findings") or ()):
         return "streams have lost messages"
+    # If the newest backup is from after that loss, only the saved state shows it. Deleting a consumer is routine.
+    lost = (one for one in picture.get("findings") or () if one["id"] == POSITION_LOST and one.get("backup"))
+    consumers = {label for one in lost for label in one["objects"]}
+    if consumers and not consumers.isdisjoint(dict(cluster.groups(picture))):
+        return "consumers have lost their positions"
     if picture.get("unloadable_streams"):
         return "servers cannot load some streams"
     if any(one["id"] in DIVERGED for one in picture.get("findings") or ()):

@@ -22,9 +22,10 @@ _OPTIONS = (
 )
 _WORDS = "|".join(one for one in _OPTIONS if "_" not in one)
 _COMPOUNDS = "|".join(one for one in _OPTIONS if "_" in one)
-# A single word is an option only after the verb "set". "Remove" also has other objects, such as replicas.
+# A single word is an option only after "set", or with its value after "with" or "add". "Remove" has other objects too.
 _ASKED = re.compile(
-    rf"(?:(?<=\b[Ss]et )(?<!backup set )(?:{_WORDS})|(?<=\bremove )redeliver|(?<![^\s(])(?:{_COMPOUNDS}))(?![\w/=-])"
+    rf"(?:(?<=\b[Ss]et )(?<!backup set )(?:{_WORDS})|(?:(?<=\bwith )|(?<=\badd ))(?:{_WORDS})(?=: )"
+    rf"|(?<=\bremove )redeliver|(?<![^\s(])(?:{_COMPOUNDS}))(?![\w/=-])"
     r"(?P<merge>(?::| to) merge\b)?"
 )
 # Whichever runbook reports an expiry, the remedy is a run of restore.
@@ -38,6 +39,7 @@ _PASSAGES = tuple(
         (r" The other site is unreachable, so the failover requires confirm: \S+", ""),
         (r'set given_up to "\*"', 'set backup_given_up to "ACCOUNT > *"'),
         (r"(?<![^\s(])reset_consumers\b", "restore_consumers"),
+        (r"\bsince or until\.", "restore_since or restore_until."),
         (r"credentials to accounts\b", "credentials to jetstream_accounts"),
         (r"a saved cluster state in last_picture", "a saved cluster state"),
         (r"a saved jetstream_cluster_info result", "a cluster state that assess has saved"),

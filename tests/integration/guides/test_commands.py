@@ -69,6 +69,7 @@ nats pub audit.new entry --count 50
 """
 BEFORE_RESTORES = """
 nats object add files
+nats consumer add ORDERS worker --pull --defaults
 echo figures > report.pdf && nats object put files report.pdf && rm report.pdf
 ansible-playbook -i inventory.yml natsops.jetstream.backup
 nats stream rm ORDERS --force

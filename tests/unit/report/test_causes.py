@@ -26,8 +26,7 @@ RUN = "ansible-playbook natsops.jetstream."
 
 def assessed(streams, alive=("n1", "n3"), findings=()):
     """The report for streams with three replicas and a consumer each."""
-    ids = pictures.ids(*alive)
-    copies = pictures.group(3, "n1", "n2", "n3", alive=ids)
+    copies = pictures.group(3, *NAMES, alive=frozenset(alive))
     picture = pictures.picture(NAMES, alive, tuple(pictures.stream(f"S{at}", copies, copies) for at in range(streams)))
     seen = {"scope": "cluster", **picture_values(picture), **finding_values(find(picture))}
     seen["findings"] += findings

@@ -67,6 +67,7 @@ def test_advice_names_no_module_whose_work_a_runbook_does():
     [
         ("Exclude them with exclude_subjects or until.", "Exclude them with restore_exclude_subjects or until."),
         ("Restore it with on_conflict: replace.", "Restore it with restore_on_conflict: replace."),
+        ("Merge with redeliver: true, add since: 1.", "Merge with restore_redeliver: true, add restore_since: 1."),
         ("Set restore_on_conflict to merge.", None),
         ("The backup set since 10:00 is in /srv/temp_path now.", None),
         ("run it with -e restore_streams=temp_path", None),
