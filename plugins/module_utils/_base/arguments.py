@@ -221,7 +221,9 @@ def _list(name: str, value: t.Any, label: str) -> t.Any:
     if name in _SUBJECTS:
         return [part for one in found for part in (_words(one) if isinstance(one, str) else [one])]
     if name in _LABELS:
-        return [" > ".join(part.strip() for part in str(one).rsplit(">", 1)) for one in found]
+        # Without spaces, each arrow separates, as in APP>ORDERS>worker. With them, an account's name can have one.
+        parts = (str(one).rsplit(">", 1 if " > " in str(one) else -1) for one in found)
+        return [" > ".join(part.strip() for part in one) for one in parts]
     return found
 
 

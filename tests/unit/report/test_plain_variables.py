@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.account_restore import ACCOUNT_RESTORE
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import list_text
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import own_variables, refusal
@@ -135,3 +136,16 @@ def test_filters_survive_a_printed_command(name, entries):
 def test_variables_of_the_user_keep_their_types():
     typed = {"mine": ["a"], "flag": False, "note": "two words"}
     assert printed.variables(completed("restore", {}, typed)) == typed
+
+
+@pytest.mark.parametrize(
+    ("label", "typed"),
+    [
+        ("APP > S", "APP>S"),
+        ("APP > S > worker", "APP>S>worker"),
+        ("APP > S @ purges", "APP>S @ purges"),
+        ("A>B > S", ""),
+    ],
+)
+def test_a_label_needs_no_spaces_unless_its_account_has_an_arrow(label, typed):
+    assert list_text("assess_given_up", [label]) == typed
