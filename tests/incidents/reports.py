@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
+import json
+import shlex
 from typing import Any
 
 from integration.advice import commands
-from tools.printed import parse
+from tools.awx.surveys import options
 
 Report = dict[str, Any]
 LOSS, UNSURE, CLEAR = "loss", "cannot tell", "all-clear"
@@ -61,6 +63,19 @@ def only_purged(report: Report, label: str) -> bool:
 def calls_lost(report: Report, label: str) -> bool:
     """Whether assess takes the stream's messages for gone."""
     return report["verb"] == "assess" and bool(codes(report, label) & _LOST)
+
+
+def parse(command: str) -> tuple[str, dict[str, Any]]:
+    """The runbook and the variables of a printed command. `--check` is dropped."""
+    _program, playbook, *words = shlex.split(command)
+    verb, variables = playbook.rpartition(".")[2], dict[str, Any]()
+    for flag, value in zip(words, words[1:]):
+        if flag == "-e":
+            variables.update(json.loads(value) if value.startswith("{") else [value.split("=", 1)])
+    for name, option in options(verb).items():
+        if option["type"] == "list" and isinstance(text := variables.get(name), str):
+            variables[name] = text.replace(">", " > ").split(",")
+    return verb, variables
 
 
 def _playbooks(lines: list[str]) -> list[tuple[str, dict[str, Any]]]:

@@ -14,8 +14,8 @@ from incidents.run import summary
 from incidents.truth import MARKER, Limits, Message, Seen, Truth
 
 LABEL = "APP > S"
-RESTORE = """ansible-playbook natsops.jetstream.restore -e restore_set=A -e '{"restore_streams": ["S"]}' --check"""
-ACCEPT = """ansible-playbook natsops.jetstream.assess -e '{"assess_given_up": ["APP > S"]}'"""
+RESTORE = "ansible-playbook natsops.jetstream.restore -e restore_set=A -e restore_streams=S --check"
+ACCEPT = "ansible-playbook natsops.jetstream.assess -e 'assess_given_up=APP>S'"
 
 
 def messages(*times, subject=None):
