@@ -12,8 +12,8 @@ minor_changes:
     jetstream_stream_restore - the backup of a mirror can be merged into its origin, or restored under the origin's name.
     The mirror's consumers are then left out.
   - >-
-    runbook roles - every plan, refusal and failure ends with a next step. If no server responds, the run names both ways
-    on, with the age of the newest backup.
+    runbook roles - every plan, refusal and failure ends with a next step. If no server responds, the run names both
+    choices, a restart and a restore, with the age of the newest backup.
   - runbook roles - advice names runbooks and their variables instead of modules and their options.
   - The manual is rewritten. Its task pages have the procedures, and the page on limits has the rare cases.
 bugfixes:
