@@ -40,6 +40,7 @@ def assert_only_the_named_are_lost(pods, app, done):
 
 def fits(ran):
     unwrapped = str([printed_rows(ran.output, title) for title in ("Lost data", "Findings", "Plan", "Results")])
+    unwrapped += " ".join(ran.output.split())  # the causes that assess prints
     assert not [one for one in UNFIT if one in ran.output + unwrapped], ran.output
     return ran
 

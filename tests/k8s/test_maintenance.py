@@ -12,7 +12,6 @@ import pytest
 from integration import maintenance
 from integration.cluster import kit
 from servers import wait_for
-from tools.tables import printed_rows
 
 pytestmark = pytest.mark.timeout(1800)
 
@@ -28,8 +27,8 @@ def test_replace_disks(install):
     maintenance.kill_when(run, lambda: len(pods.running) == 2, "the first stop")
     (held,) = pods.held()
     seen = runbooks.run("assess")
-    details = [one["detail"] for one in printed_rows(seen.output, "Findings")]
-    assert any(re.search(rf"{held} .*{pods.namespace} .*Terminating.*replace_disks", one) for one in details)
+    cause = " ".join(seen.output.partition("[pod_held_back]")[2].partition("\n\n")[0].split())
+    assert re.search(rf"{held} .*{pods.namespace} .*Terminating.*replace_disks", cause), seen.output
     assert "natsops.jetstream.replace_disks" in seen.report["next"][0]
     resumed = runbooks.follow(seen.report["next"][0])
     assert (resumed.code, pods.held()) == (0, []), resumed.output

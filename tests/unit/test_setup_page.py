@@ -90,7 +90,7 @@ def test_every_variable_is_listed():
     )
     used = {name for path in readers for name in VARIABLE.findall(path.read_text(encoding="utf-8"))}
     modules = {path.stem for path in files("plugins/modules/*.py")}
-    assert first_cells("The variables") == used - modules
+    assert first_cells("The variables") == used - modules - {"jetstream_disabled"}  # the code of a finding
 
 
 def test_the_tested_versions_are_named():

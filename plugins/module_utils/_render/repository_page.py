@@ -96,7 +96,8 @@ def _figures(summary: Json) -> str:
         ("Streams in latest sets", f"{streams}"),
         ("Messages", f"{summary['messages']:,}<small>{size(summary['bytes'])}</small>"),
         ("Backup sets", f"{summary['sets']}<small>{size(summary['disk'])} on disk</small>"),
-        ("Oldest recovery point", moment(summary["oldest"])),
+        # The exact time is the one that a restore accepts.
+        ("Oldest recovery point", f"{moment(summary['oldest'])}<small>{text(summary['oldest'] or '')}</small>"),
         ("Fully verified", f"{summary['verified_full']} of {streams}"),
         ("Passed a restore drill", f"{summary['drilled']} of {streams}"),
     ]

@@ -342,7 +342,7 @@ def notes_on_moment(stream: str, lies: Json | None) -> list[Note]:
     """A warning if the wanted moment lies between two increments. `lies`: as from chain.lies_between."""
     if lies is None or lies["exact"]:
         return []
-    since, until = (f"{lies[name][:19].rstrip('Z')}Z" for name in ("from", "to"))
+    since, until = lies["from"], lies["to"]
     return [
         Note(
             "moment_between",

@@ -645,11 +645,9 @@ def _acceptance(found: t.Iterable[Finding]) -> list[str]:
 
 
 def _before_repair(facts: Facts, picture: Picture) -> list[str]:
-    """The way that loses nothing, and the logins that a repair needs although assess can do without them."""
-    dead = cluster.dead_members(picture)
-    disks = "its disk. If that is" if len(dead) == 1 else "their disks. If those are"
-    steps = [f"# Restart {listing(dead)} with {disks} lost, plan the repair:"] if dead else []
+    """What a runbook about dead servers needs and assess does not. Without it, that runbook would refuse."""
     lacking = cluster.without_credentials(facts, cluster.unlisted_accounts(picture))
+    steps = []
     if "accounts" in facts and (lacking or not facts["accounts"]):
         steps.append(f"# First add credentials for {listing(lacking) or 'all accounts'} to jetstream_accounts.")
     return steps

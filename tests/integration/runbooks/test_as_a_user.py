@@ -20,7 +20,6 @@ from servers.samples import make_streams
 from servers.sshd import Sshd
 from servers.tenants import Deployment
 from servers.user import ACCOUNT, ROOT, ordinary_user
-from tools.tables import printed_rows
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -257,8 +256,7 @@ def test_an_unreadable_set_is_not_taken_for_none(user, work, stocked):
         refused = user.run(
             "playbook", "natsops.jetstream.restore", "-erestore_path=backups", cwd=work, **login(stocked)
         )
-    worst = printed_rows(seen, "Findings")[0]
-    assert (worst["code"], worst["object"]) == ("not_checked", "the backups")
+    assert re.search(r"^(?:CRITICAL|WARNING): .*", seen, re.MULTILINE)[0].endswith("(the backups) [not_checked]")
     assert "natsops.jetstream.backup" not in seen
     assert refused.returncode == 2, refused.stdout
     assert f"{newest}" in refused.stdout

@@ -70,7 +70,7 @@ def test_assess_gives_no_other_remedy_without_a_quorum() -> None:
     facts = {"cluster": {**LOST, "findings": findings}, "backups": {"backups": [], "sets": []}}
     decision = assess.decide(facts)
     report = assess.conclude({**facts, "decision": decision})
-    assert report["next"] == [Mentions("# Restart n2, n3", "disks"), RESCUE]
+    assert report["next"] == [RESCUE]
     told = [one["detail"] for one in report["results"]]
     assert told[0].endswith(RESCUE)
     assert not any("Add a server" in one for one in told)
@@ -84,10 +84,10 @@ def test_assess_says_what_its_commands_need_before() -> None:
         facts["cluster"] = {**cluster(("n2",)), "findings": [dead, unknown], "only_on_dead": away}
         return [one for one in assess.conclude({**facts, "decision": assess.decide(facts)})["next"] if one[0] == "#"]
 
-    restart, fails = Mentions("Restart n2"), Mentions("fails", "APP > ONE")
-    assert before(accounts=["APP", "OTHER"]) == [restart, fails]
-    assert before(accounts=["APP"]) == [restart, Mentions("OTHER", "jetstream_accounts"), fails]
-    assert before(accounts=["OTHER"], in_store=True) == [Mentions("APP", "jetstream_credentials_dir"), restart, fails]
+    fails = Mentions("fails", "APP > ONE")
+    assert before(accounts=["APP", "OTHER"]) == [fails]
+    assert before(accounts=["APP"]) == [Mentions("OTHER", "jetstream_accounts"), fails]
+    assert before(accounts=["OTHER"], in_store=True) == [Mentions("APP", "jetstream_credentials_dir"), fails]
 
 
 def test_more_than_one_server_may_be_needed_and_some_only_lack_jetstream() -> None:

@@ -344,7 +344,7 @@ def test_assess_fails_when_told_to_and_keeps_no_picture_with_a_hole() -> None:
     assert not assess.decide(assessed([stored()]))["why_not_kept"]
     report = make_report({**assess.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"})
     assert report["outcome"] == "failed"
-    assert report["next"][1:] == ["ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n2"]
+    assert report["next"] == ["ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n2"]
     assert Mentions("APP > ALONE", "7 newer messages") in report["evidence"]
     assert Mentions("not saved", "/l/latest-picture.json") in report["warnings"]
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.notes import Note
-from ..._base.text import moment
 from ..._repository.checks.backup import Backup, warnings_of
 from ..._repository.errors import BackupError
 from ..._repository.local.chain import chained, lies_between, omissions, open_messages, selection_in
@@ -49,7 +48,7 @@ class Source:
             if not lies["exact"]:
                 text = (
                     f"stream {backup.stream}: the requested time is between the incremental backups of "
-                    f"{moment(lies['from'])} and {moment(lies['to'])}. Messages deleted or acknowledged in that "
+                    f"{lies['from']} and {lies['to']}. Messages deleted or acknowledged in that "
                     "interval may or may not be included."
                 )
                 self._notes.append(Note("moment_between", text, cause="increments", stream=backup.stream))

@@ -759,15 +759,14 @@ def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
 def _moment(lies: Moment) -> str:
     """Which moment a stream with increments was restored to."""
     if not lies or lies["exact"]:
-        return f"; exact state at {text.moment(lies['from'])}" if lies else ""
+        return f"; exact state at {lies['from']}" if lies else ""
     return (
-        f"; state between {text.moment(lies['from'])} and {text.moment(lies['to'])}; deletions and "
-        "acknowledgements in that interval may differ"
+        f"; state between {lies['from']} and {lies['to']}; deletions and acknowledgements in that interval may differ"
     )
 
 
 def _reached(one: RestoredStream) -> str:
-    return f"; recovery point {text.moment(one['recovery_point'])}" if one.get("recovery_point") else ""
+    return f"; recovery point {one['recovery_point']}" if one.get("recovery_point") else ""
 
 
 def _held(one: RestoredStream) -> str:
