@@ -38,6 +38,7 @@ SCOPE = (
 )
 #: The comparisons in that scope besides the verdict. None of them can say that nothing was lost.
 OTHER_QUESTIONS = {
+    "what a mirror has beyond its origin or the origin's backup": "mirrors._after_backup mirrors._after_origin",
     "finds evidence": "continuity._overlap evidence.restores_since merge_log.in_effect",
     "skips an unchanged stream": "compare.unchanged_since pool.continues tracks.is_doubtful tracks.is_rewritten",
     "checks one snapshot": "full.judge_completeness suspect.kept_all",

@@ -541,7 +541,7 @@ def test_a_replacement_names_its_safety_backup() -> None:
     moment = {"exact": False, "from": "2026-11-22T01:00:00Z", "to": "2026-11-22T01:05:00Z"}
     done = {"changed": True, "streams": [would("replaced", selected={"moment": moment}, **saved)]}
     (result,) = steps(play("restore", host, {"restored": [done]}, **own))
-    assert result == Mentions("/kept", "2026-11-22 01:00:00 UTC", "2026-11-22 01:05:00 UTC")
+    assert result == Mentions("/kept", "2026-11-22T01:00:00Z", "2026-11-22T01:05:00Z")
 
 
 def test_a_merge_is_confirmed_only_where_jobs_may_come_again() -> None:
