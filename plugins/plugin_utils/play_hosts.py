@@ -11,7 +11,7 @@ import os
 import typing as t
 
 from ansible.errors import AnsibleError
-from ansible.inventory.manager import IGNORED
+from ansible.inventory import manager
 from ansible.parsing.dataloader import DataLoader
 from ansible.utils.path import unfrackpath
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
@@ -28,7 +28,7 @@ def _unparsed_sources(variables: t.Mapping[str, t.Any]) -> str:
     """Ansible only warns of these. Without their variables, a run would use the server and login of the environment."""
     # No variable has them: `groups` and `inventory_file` do not show a source without hosts.
     data = getattr(getattr(variables.get("hostvars"), "_inventory", None), "_inventory", None)
-    if not hasattr(data, "processed_sources"):
+    if not (hasattr(data, "processed_sources") and hasattr(manager, "IGNORED")):
         return ""
     parsed = set(getattr(data, "processed_sources"))  # noqa: B009 - it has no type
     named = (str(one) for one in variables.get("ansible_inventory_sources") or () if one)
@@ -53,7 +53,7 @@ def _files(source: str) -> t.Iterator[str]:
         yield source
         return
     for name in sorted(os.listdir(source)):
-        if not IGNORED.search(os.fsencode(name)):
+        if not manager.IGNORED.search(os.fsencode(name)):
             yield from _files(os.path.join(source, name))
 
 

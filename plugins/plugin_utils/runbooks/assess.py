@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import json
-import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
@@ -148,7 +147,6 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if facts["backups"].get("backups"):
         options.update(comparison.backups_in(own))
     options.update(sample_interval=own["sample_interval"], accounts=own["accounts"])
-    asked = time.time()
     facts["cluster"], left_out = _cluster(ask, options)
     facts["unchecked"] += left_out
     if has_failed(ran(facts.get("overview"))):
@@ -156,7 +154,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
         facts["unchecked"].append(verdict.not_checked("the older backup sets", why))
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "in_store": bool(store_options(own))})
     facts.update({"pictured": options["last_picture"], "given_up": options["given_up"], "accepts": own["given_up"]})
-    facts["recoveries"] = mirrors.look(ask, own, facts, int((asked + facts["cluster"].get("clock_offset", 0)) * 1e9))
+    facts["recoveries"] = mirrors.look(ask, own, facts)
     if own.get("kubernetes"):
         try:
             facts["kubernetes"] = StatefulSet(ask, own).look()

@@ -315,6 +315,17 @@ def test_a_lost_stream_returns_from_its_mirror(server, tmp_path, mode):
 
 
 @pytest.mark.slow
+def test_the_mirror_is_found_with_account_credentials_and_an_object_store(server, tmp_path):
+    store = {"jetstream_repository": (tmp_path / "store").as_uri(), "jetstream_system": server.connection()}
+    (tmp_path / "store").mkdir()
+    books = Runbooks(server, tmp_path, assess_sample_interval=0, restore_system={}, backup_system={}, **store)
+    before = mirrored(server, books)
+    oracle.ask(server, "STREAM.DELETE.ORDERS")
+    follow(books, assess(books))
+    assert contents(server) == before
+
+
+@pytest.mark.slow
 def test_a_mirror_that_has_no_message_of_the_backup(server, books):
     before = mirrored(server, books, max_msgs=4)
     oracle.ask(server, "STREAM.DELETE.ORDERS")

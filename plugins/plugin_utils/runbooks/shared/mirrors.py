@@ -13,10 +13,10 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import sequences
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import time_text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import SECOND, time_text
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CERTAIN_LOSSES
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State, time_ns
 
 from ..report import Json
@@ -50,9 +50,10 @@ class _Range(t.NamedTuple):
     held: str
 
 
-def look(ask: Ask, own: ClusterVariables, facts: ClusterFacts, asked_ns: int) -> list[Recovery]:
-    """A recovery for each origin that has such a mirror. `asked_ns`: the server time before the cluster was read."""
+def look(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> list[Recovery]:
+    """A recovery for each origin that has such a mirror."""
     picture = ran(facts.get("cluster"))
+    asked_ns = (server_time_of(picture) - picture.get("duration", 0)) * SECOND
     live = {_label(one): one for one in picture.get("streams") or ()}
     losses = {
         one["objects"][0]: one
