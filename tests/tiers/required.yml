@@ -131,7 +131,7 @@ ci:
   - integration/runbooks/test_only_confirmed.py::test_only_the_planned_stream_is_overwritten[replace]
   - integration/cluster/test_jetstream_peer_remove.py::test_only_the_named_losses_are_accepted
   # From a purge to its undo, and exports against the nats CLI.
-  - integration/runbooks/test_role_history.py::test_the_readme_leads_from_a_purge_to_its_undo
+  - integration/runbooks/test_role_history.py::test_history_leads_from_a_purge_to_its_undo
   - integration/reading/test_jetstream_backup_messages.py::test_each_filter_agrees_with_nats_backup_edit
   - integration/reading/test_timeline.py::test_a_purge_stands_out_from_them[2.15.4]
   - integration/reading/test_jetstream_backup_messages.py::test_a_line_is_the_response_of_the_server[2.15.4]

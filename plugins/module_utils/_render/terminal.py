@@ -152,6 +152,8 @@ def _with_ending(tables: list[str], report: t.Mapping[str, t.Any], place: str, m
     ]
     if len(report["next"]) > _MOST_COMMANDS:
         closing.append(f"next: ... and {len(report['next']) - _MOST_COMMANDS} more in the report")
+    if report.get("causes") and not closing:
+        closing.append("next: # There is no runbook to run for this. Apply the remedy, then run assess again.")
     if place:
         closing.append(f"report: {shown(place)}")
     closing.append(last(report))

@@ -519,8 +519,6 @@ def conclude(facts: Facts) -> Draft:
     if all(one["id"] != _QUORUM_LOST for one in found):
         report["next"][:0] = strays.steps(cluster.get("stray_copies") or (), str(facts.get("saved_in")))
         report["next"][:0] = strays.repairs(cluster.get("unloadable_streams") or ())
-    if report["results"] and not report["next"]:
-        report["next"] = ["# No runbook fixes this. Apply the remedy, then check again:", run("assess", {})]
     report["streams"] = _streams(facts, cluster)
     report["details"] = {"findings": found, "status": decision["status"], "only_on_dead": cluster.get("only_on_dead")}
     unproven = _unproven(facts, cluster)

@@ -15,10 +15,9 @@ from integration.reading.kit import Repository
 from integration.runbook import Runbooks
 from servers import oracle
 from servers.object_store import ObjectStore
-from tools import checkout
 
 
-def test_the_readme_leads_from_a_purge_to_its_undo(make_server, tmp_path):
+def test_history_leads_from_a_purge_to_its_undo(make_server, tmp_path):
     with ObjectStore() as s3:
         own, key, ended = (
             Repository(make_server(), "s3", tmp_path, s3),
@@ -55,11 +54,7 @@ def test_the_readme_leads_from_a_purge_to_its_undo(make_server, tmp_path):
                 publisher.join()
             after = oracle.dump(own.server, "ORDERS")
 
-            broken = (checkout.ROOT / "README.md").read_text().partition("\n## Something is broken")[2]
-            (verb,) = re.findall(
-                r"\| \[[^]]*purged[^|]*\| `ansible-playbook -i inventory.yml natsops.jetstream.(\w+)`", broken
-            )
-            shown = runbooks.run(verb)
+            shown = runbooks.run("history")
             assert (shown.code, shown.report["changed"], shown.recap["changed"]) == (0, False, 0), shown.output
             assert re.search(
                 r"Recovery window:.*Any time from.*Timeline:.*APP > ORDERS +PURGED", shown.output, re.DOTALL

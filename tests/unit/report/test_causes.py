@@ -70,9 +70,9 @@ def test_a_dead_server_hides_no_other_cause():
     assert headings(lines)[1:] == [Mentions("n1", "[clock_skew]"), Mentions("and 37 more", "[stream_purged]")]
 
 
-def test_a_finding_without_a_command_leads_to_another_check():
+def test_a_finding_without_a_command_says_that_there_is_nothing_to_run():
     report = assessed(1, alive=NAMES, findings=[finding("clock_skew", "n1")])
-    assert report["next"][-1] == f"{RUN}assess"
+    assert [one for one in terminal(report) if one.startswith("next:")] == [Mentions("no runbook", "assess again")]
 
 
 @pytest.mark.parametrize(
