@@ -68,7 +68,7 @@ def test_history_leads_from_a_purge_to_its_undo(make_server, tmp_path):
             restored = oracle.dump(own.server, "ORDERS")
             assert (restored[: len(before)], restored[-len(after) :]) == (before, after)
             saved()
-        again = runbooks.run(verb)
+        again = runbooks.run("history")
         assert (again.report["next"], "A later restore undid this" in " ".join(again.output.split())) == ([], True)
 
 
