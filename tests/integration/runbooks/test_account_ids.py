@@ -108,7 +108,8 @@ def test_only_real_losses_are_found(
     lost = tenants.run("assess")
     shown = tenants.ids["red"] if names == {"red": "BLUE"} else names["red"]
     assert problems(lost) == [("stream_lost", f"{shown} > ORDERS")]
-    ok(tenants.books.follow(*lost["next"]))
+    (restore,) = (one for one in lost["next"] if not one.startswith("#"))
+    ok(tenants.books.follow(restore))
     assert tenants.counts() == [5, 20]
     # The restore has accepted the loss of three messages, under any later name.
     tenants.rename(red="LATER")
