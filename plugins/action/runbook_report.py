@@ -22,7 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.backup_host impo
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine, failures, next_steps
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import RunbookAction
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import call_of
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import Call, call_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     Json,
     Report,
@@ -70,7 +70,7 @@ class ActionModule(RunbookAction):
         stem, warnings = "", list[str]()
         if not check:
             stamp = report["finished_at"].replace("-", "").replace(":", "")
-            stem = self._save(report, f"{own['reports']}/{verb}-{stamp}", files, task_vars)
+            stem = self._save(report, call, f"{own['reports']}/{verb}-{stamp}", files, task_vars)
         unreachable = self.host_unreachable or (check and bool(plan.get("host_unreachable")))
         if unreachable and report["outcome"] in ("refused", "failed"):
             # Ansible compiles each import in every run.
@@ -82,11 +82,9 @@ class ActionModule(RunbookAction):
                 done = part(report, stem, task_vars)
                 warnings += texts(done.get("warnings"))
                 if done.get("fatal"):
-                    failures.fail(report, [done["msg"]])
-                    next_steps.add_rerun(report, call)
-                    stem = stem and self._save(report, stem, {}, task_vars)
+                    next_steps.fail(report, [done["msg"]], call)
+                    stem = stem and self._save(report, call, stem, {}, task_vars)
 
-        next_steps.add_rerun(report, call)  # also if the run has failed only because its report cannot be written
         host = several_hosts(task_vars)  # runbook_result puts it before each line
         width = table_width() - (len(f"{host}: ") if host else 0)
         file = f"{stem}.json" if stem else ""
@@ -139,7 +137,7 @@ class ActionModule(RunbookAction):
             Display().vvv(traceback.format_exc())
             return engine.unfinished(verb, known, exc), dict(engine.runbook_of(verb).stats), {}
 
-    def _save(self, report: Report, stem: str, others: dict[str, str], task_vars: Json) -> str:
+    def _save(self, report: Report, call: Call, stem: str, others: dict[str, str], task_vars: Json) -> str:
         """Write the report on the host, and return `stem`. If that fails, say so in the report, and return nothing."""
         files = {
             **others,
@@ -155,7 +153,7 @@ class ActionModule(RunbookAction):
             return stem
         text = f"The report could not be written to {stem.rpartition('/')[0]}"
         add_warnings(report, [f"{text}: {sentence_of(done)}"], first=True)
-        failures.fail(report, [sentence_of(done)] if is_fatal(done) else [])
+        next_steps.fail(report, [sentence_of(done)] if is_fatal(done) else [], call)
         report["sentence"] += f" {text}."
         return ""
 

@@ -10,6 +10,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
 
+from . import failures
 from .command_line import Call, commands_in, complete, is_confirmation
 from .report import Report
 
@@ -21,11 +22,17 @@ def completed(report: Report, call: Call) -> Report:
     if report["outcome"] == "refused" and not report["next"]:
         report = {**report, "next": commands_in(report["sentence"])}
     report = complete(report, call)
-    add_rerun(report, call)
+    _add_rerun(report, call)
     return report
 
 
-def add_rerun(report: Report, call: Call) -> None:
+def fail(report: Report, problems: t.Sequence[str], call: Call) -> None:
+    """`failures.fail` for a completed report."""
+    failures.fail(report, problems)
+    _add_rerun(report, call)
+
+
+def _add_rerun(report: Report, call: Call) -> None:
     """Give a completed report that has work left, but no next step, the command of this run."""
     if report["next"] or report["outcome"] in ("done", "nothing_to_do"):
         return

@@ -11,7 +11,8 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
 
 from .shared import modules
-from .shared.modules import Ask, has_failed
+from .shared.loss import unreadable
+from .shared.modules import Ask
 from .shared.repository import newest_sets, stored_backups, time_span
 from .shared.variables import BaseVariables
 
@@ -50,6 +51,7 @@ def steps(ask: Ask, own: BaseVariables) -> list[str]:
     found = [_RESTART, run("assess", {})]
     if dict(own).get("site"):
         found += ["# If they cannot return in time, fail over to the standby site:", run("site_failover", {})]
+    # The facts of the runbook may have no backups yet, or only those of an older set.
     stored = stored_backups(ask, own) if own.get("repository") else {}
     ages = sorted(age for one in newest_sets({"backups": stored}).values() if (age := one.get("age")) is not None)
     if ages:
@@ -57,7 +59,7 @@ def steps(ask: Ask, own: BaseVariables) -> list[str]:
         backups += f", but in one account {time_span(ages[-1])}" if ages[-1] - ages[0] > _SAME_RUN else ""
     elif not stored:
         backups = "This run has not looked at the backups"
-    elif has_failed(stored) and stored.get("error") not in ("path_not_found", "set_not_found", "path_not_backup"):
+    elif unreadable(stored):
         backups = f"The backups in {own['repository']} could not be read"
     else:
         backups = f"There is no backup set in {own['repository']}"

@@ -27,8 +27,8 @@ from .variables import ClusterVariables, connection_of
 
 # These streams are missing with everything that their backup holds.
 _MISSING = ("failed", "unreachable")
-# These errors say that there are no backups. After any other, nobody knows.
-_NO_BACKUPS = ("path_not_found", "path_not_backup", "set_not_found")
+#: These errors say that there are no backups. After any other, nobody knows.
+NO_BACKUPS = ("path_not_found", "path_not_backup", "set_not_found")
 
 
 class Extent(t.TypedDict, total=False):
@@ -116,7 +116,7 @@ def held_notes(own: ClusterVariables, decision: BaseDecision) -> list[Output]:
 
 def unreadable(result: Result) -> str:
     """The message of a module that could not read the backups or the streams; empty if it could, or there are none."""
-    failed = has_failed(result) and result.get("error") not in _NO_BACKUPS and "streams" not in result
+    failed = has_failed(result) and result.get("error") not in NO_BACKUPS and "streams" not in result
     return sentence_of(result) if failed else ""
 
 
