@@ -171,6 +171,8 @@ class Verdict:
     #: It was restored, merged or created since. `merged`: it has gained old messages, or has new sequences.
     replaced: bool = False
     merged: bool = False
+    #: Nothing but those old messages suggests a merge. A server that starts with an older disk returns them too.
+    may_be_older_disk: bool = False
     #: A lost disk or a partial restore would look like this purge.
     may_mask_loss: bool = False
     #: For a purge: a count that a further purge raises. Unlike `lost`, it can include later messages.
@@ -271,6 +273,7 @@ class _Case:
             descends=found.kind is not Kind.RECREATED and (has_history or is_own or not self._is_other),
             replaced=self._replaced,
             merged=reused is False and not behind and self._is_merged(),
+            may_be_older_disk=self._gained and not (self._noted or self._is_new or self._evidence.restores),
             extent=found.lost if self._is_bucket or self._replaced else found.removal.purged,
             wants=frozenset(self._wants),
         )

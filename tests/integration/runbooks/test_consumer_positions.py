@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import re
+import shutil
 
 import pytest
 
@@ -154,3 +155,52 @@ def test_a_work_queue_drops_messages_only_after_a_confirmation(outage):
     assert outage.paste(plan.report["next"][0]).report["outcome"] == "done"
     outage.assert_clean()
     assert outage.drain("W") == list(range(7, 11))
+
+
+@pytest.mark.parametrize("retention", ["workqueue", "interest"])
+def test_a_rolled_back_disk_returns_finished_jobs(outage, tmp_path, retention):
+    outage.create(retention=retention)
+    outage.consumer()
+    outage.send(10)
+    outage.endpoint.stop()
+    shutil.copytree(outage.endpoint.store, tmp_path / "older")
+    outage.endpoint.start()
+    outage.take("W", 6)
+    wait_for(lambda: rounds.messages(outage.endpoint, "S") == 4, 20, "the queue to remove the finished jobs")
+    outage.run("backup")
+    outage.assert_clean()
+    outage.endpoint.stop()
+    shutil.rmtree(outage.endpoint.store)
+    shutil.copytree(tmp_path / "older", outage.endpoint.store)
+    outage.endpoint.start()
+    assert rounds.messages(outage.endpoint, "S") == 10
+
+    _found, (command,) = outage.assess()
+    plan = outage.paste(command)
+    assert (plan.report["outcome"], rounds.messages(outage.endpoint, "S")) == ("planned", 10)
+    assert outage.paste(plan.report["next"][0]).report["outcome"] == "done"
+    outage.assert_clean()
+    assert outage.drain("W") == list(range(7, 11))
+
+
+@pytest.mark.parametrize("on_conflict", ["merge", "replace"])
+@pytest.mark.parametrize("repository", ["repository", "copy"])
+def test_jobs_that_a_restore_has_returned_are_no_rollback(outage, tmp_path, on_conflict, repository):
+    """A restore from a copy is in no merge log of the repository."""
+    outage.create(retention="workqueue")
+    outage.consumer()
+    outage.send(10)
+    outage.run("backup")
+    (first,) = (outage.books.repository / "APP").glob("2*Z")
+    path = shutil.copytree(outage.books.repository, tmp_path / "copy", symlinks=True)
+    outage.take("W", 6)
+    wait_for(lambda: rounds.messages(outage.endpoint, "S") == 4, 20, "the queue to remove the finished jobs")
+    outage.run("backup")
+    outage.assert_clean()
+    given = {"repository": path if repository == "copy" else outage.books.repository, "set": first.name}
+    given |= {"account": "APP", "streams": "S", "on_conflict": on_conflict, "redeliver": on_conflict == "merge"}
+    words = " ".join(f"-e restore_{name}={value}" for name, value in given.items())
+    done = outage.books.follow(f"ansible-playbook natsops.jetstream.restore {words}")
+    assert (done.code, done.report["outcome"]) == (0, "done"), done.output
+    outage.assert_clean()
+    assert outage.drain("W") == list(range(1, 11))

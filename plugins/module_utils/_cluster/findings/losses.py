@@ -505,6 +505,11 @@ def _consumers(
     floor that was accepted, or 0 for any position and for a deletion.
     """
 
+    def may_be_rolled_back(source: Earlier, verdict: Verdict) -> bool:
+        # A restore from another copy of the repository leaves no log here, but its report accepts a loss.
+        was_restored = any((one.until or math.inf) >= source.taken for one in accepted.get(now.key, ()))
+        return verdict.may_be_older_disk and not was_restored
+
     def is_ahead(source: Earlier, verdict: Verdict, name: str) -> bool:
         floor, live = source.state.consumers.get(name), now.consumers.get(name)
         if floor is None or any(
@@ -512,7 +517,8 @@ def _consumers(
             for one in accepted.get((now.label, name), ())
         ):
             return False
-        may_be_merged = verdict.merged or verdict.kind is Kind.UNKNOWN or last_merge(now) > source.taken * 1e9
+        is_merged = verdict.merged and not may_be_rolled_back(source, verdict)
+        may_be_merged = is_merged or verdict.kind is Kind.UNKNOWN or last_merge(now) > source.taken * 1e9
         # Positions before the first message mean the same.
         return live is None or (max(live, now.first_seq - 1) < floor and not may_be_merged)
 
