@@ -67,6 +67,14 @@ def tiers_of(account: Json) -> set[int]:
     return {int(name[1:]) for name, tier in tiers if name[1:].isdecimal() and any((tier.get("limits") or {}).values())}
 
 
+def spare_consumers(stream: StreamInfo, account: Json) -> int | None:
+    """Return how many more consumers the stream takes, `None` without a limit. `account`: the answer to INFO."""
+    tier = (account.get("tiers") or {}).get(f"R{replicas_of(stream.config)}") or account
+    found = (stream.config.get("max_consumers"), (tier.get("limits") or {}).get("max_consumers"))
+    most = [int(one) for one in found if one is not None and int(one) > 0]
+    return min(most) - stream.state.consumer_count if most else None
+
+
 def wants_max_bytes(account: Json) -> bool:
     """Return whether an account demands `max_bytes` for its streams. `account`: the answer to INFO."""
     every = [account, *(account.get("tiers") or {}).values()]

@@ -228,6 +228,31 @@ def test_an_interest_stream_keeps_the_messages_of_a_recreated_consumer(scene):
     assert scene.drain("W") == list(range(3, 16))
 
 
+@pytest.mark.parametrize("retention", ["limits", "interest"])
+@pytest.mark.parametrize("version", ["2.12.15", "2.15.4"])
+def test_the_account_has_no_consumer_to_spare(make_server, tmp_path, version, retention):
+    scene = Positions(make_server(version=version, accounts={"APP": {"jetstream": {"max_consumers": 3}}}), tmp_path)
+    scene.create(retention=retention)
+    for name in ("W", "slow", "idle"):
+        scene.consumer(name)
+    scene.send(10)
+    scene.take("W", 6)
+    scene.back_up()
+    scene.lose()
+    if (version, retention) == ("2.12.15", "interest"):
+        for check in (True, False):
+            with untouched(tmp_path, endpoint=scene.endpoint):
+                assert "Raise max_consumers" in fails(RESTORE, scene.args(), "consumer_refused", check=check)["msg"]
+        scene.delete("idle")
+    scene.reset()
+    assert scene.drain("W") == list(range(7, 11))
+
+    scene.delete()
+    scene.consumer("idle")
+    scene.consumer("other")
+    assert "Raise max_consumers" in fails(RESTORE, scene.args(), "consumer_refused", check=True)["msg"]
+
+
 def test_a_work_queue_has_nothing_to_skip_or_redeliver(anywhere):
     scene = anywhere
     scene.worked(retention="workqueue")

@@ -14,6 +14,7 @@ import uuid
 from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.times import parse_ns
+from ..._nats.account_limits import spare_consumers
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError, or_none
 from ..._nats.fields import CONSUMER_FIELDS
@@ -49,18 +50,9 @@ def refused(
     return ApplyError(f"consumer {stream} > {name}: {why}", error=error, err_code=code)
 
 
-def room(stream: StreamInfo, account: Json) -> int | None:
-    """How many more consumers the stream takes, `None` without a limit. `account`: the answer of `INFO`."""
-    replicas = max(int(stream.config.get("num_replicas") or 1), 1)
-    tier = (account.get("tiers") or {}).get(f"R{replicas}") or account
-    found = (stream.config.get("max_consumers"), (tier.get("limits") or {}).get("max_consumers"))
-    most = [int(one) for one in found if one is not None and int(one) > 0]
-    return min(most) - stream.state.consumer_count if most else None
-
-
 def require_room(stream: StreamInfo, name: str, account: Json, *, why: str = "") -> None:
     """Raise ApplyError if the stream has as many consumers as it may have."""
-    left = room(stream, account)
+    left = spare_consumers(stream, account)
     if left is not None and left < 1:
         taken = count(stream.state.consumer_count, "consumer")
         text = (

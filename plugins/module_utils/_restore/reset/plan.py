@@ -16,7 +16,7 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._base.text import count, listing
-from ..._nats.account_limits import tiers_of
+from ..._nats.account_limits import spare_consumers, tiers_of
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError
 from ..._nats.known_fields import supported_consumer_config
@@ -127,6 +127,12 @@ class ResetPlan(t.NamedTuple):
     def changes(self) -> list[Reset]:
         return [one for one in self.resets if one.way is not Way.NONE]
 
+    @property
+    def guarded(self) -> list[Reset]:
+        """The consumers that need a stand-in. An interest stream deletes a message as soon as no consumer needs it."""
+        is_interest = self.info.config.get("retention") == "interest"
+        return [one for one in self.resets if one.way is Way.RECREATE and is_interest]
+
 
 def ack_floor(consumer: ConsumerInfo) -> int:
     """As the server shows it. Before 2.14, that is 0 until the first acknowledgement."""
@@ -162,6 +168,7 @@ async def plan_resets(js: JetStream, job: RestoreJob, stored: Stored, info: Stre
     others = [one for one in live.values() if one.name not in leftovers]
     plan = ResetPlan(info, await _with_drops(js, info, resets, others), leftovers)
     _require_possible(js, plan, others)
+    _require_quota(plan, job.target.account)
     return plan
 
 
@@ -377,3 +384,17 @@ def _require_possible(js: JetStream, plan: ResetPlan, live: t.Sequence[ConsumerI
                     f"Cannot reset consumer {info.name} > {one.name}: this user has no permission to publish to "
                     f"{subject}. Nothing was changed. Grant the permission (see docs/permissions.md), then run again."
                 )
+
+
+def _require_quota(plan: ResetPlan, account: Json) -> None:
+    """Raise RestoreError if max_consumers does not allow the missing consumers and the stand-ins."""
+    created = [one.name for one in plan.changes if one.way is Way.CREATE]
+    guarded = [one.name for one in plan.guarded if stand_in_name(one.name) not in plan.leftovers]
+    needed, spare = len(created) + len(guarded), spare_consumers(plan.info, account)
+    if spare is None or not needed or needed <= spare:
+        return
+    why = f"max_consumers allows {max(spare, 0)} more, but the reset needs {count(needed, 'more consumer')}."
+    if guarded:
+        why += f" A temporary consumer has to retain the messages while {listing(guarded)} is recreated."
+    why += " Raise max_consumers on the stream or the account, or delete a consumer."
+    raise refused(plan.info.name, why, "consumer_refused")

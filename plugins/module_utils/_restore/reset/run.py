@@ -113,25 +113,24 @@ def _allowed(job: RestoreJob, plan: ResetPlan) -> RestoreResult:
 
 async def _execute(js: JetStream, plan: ResetPlan) -> None:
     """An interest stream deletes a message as soon as no consumer needs it. So the lowest positions come first."""
-    info, recreated = plan.info, [one for one in plan.changes if one.way is Way.RECREATE]
-    guarded = recreated if info.config.get("retention") == "interest" else []
-    if recreated:
+    info = plan.info
+    if any(one.way is Way.RECREATE for one in plan.changes):
         await wait_for_assignment_check(js, info)
-    await _protect(js, plan, guarded)
+    await _protect(js, plan)
     for one in sorted(plan.changes, key=lambda one: (one.way is Way.RECREATE, one.new)):
         if one.way is Way.MOVE:
             await js.reset_consumer(info.name, one.name, one.start)
         else:
             await _create(js, info, one)
         tracker.record()
-    for name in {*plan.leftovers, *(stand_in_name(one.name) for one in guarded)}:
+    for name in {*plan.leftovers, *(stand_in_name(one.name) for one in plan.guarded)}:
         await remove_consumer(js, info.name, name)
 
 
-async def _protect(js: JetStream, plan: ResetPlan, guarded: t.Sequence[Reset]) -> None:
-    """Create a stand-in for each of these consumers, which keeps its messages while it does not exist."""
+async def _protect(js: JetStream, plan: ResetPlan) -> None:
+    """Create a stand-in for each guarded consumer, which keeps its messages while it does not exist."""
     info, made = plan.info, list[str]()
-    for one in guarded:
+    for one in plan.guarded:
         name = stand_in_name(one.name)
         try:
             await stand_in(js, info, one.name, Record("", one.start, one.config), name)
