@@ -8,6 +8,7 @@ minor_changes:
     commands under next recover them.
   - backup role - an entry of ``backup_streams`` such as ``APP>ORDERS`` applies to one account.
   - jetstream_cluster_info - with account credentials, each stream also has its ``config``, ``created`` and message times.
+  - jetstream_cluster_info - ``domain`` is also returned with account credentials.
   - >-
     jetstream_stream_restore - the backup of a mirror can be merged into its origin, or restored under the origin's name.
     The mirror's consumers are then left out.
@@ -20,3 +21,7 @@ bugfixes:
   - >-
     jetstream_cluster_info - the replicas of an idle consumer are no longer reported as behind after a purge, and its
     position no longer as lost after a leader change.
+  - >-
+    jetstream_cluster_info - ``consumer_position_lost`` is reported if a server starts with an older disk, on which a queue
+    still has its finished jobs.
+  - restore - the warning about a mirror that is ahead of its origin says if the server, before 2.12.9, will damage it.

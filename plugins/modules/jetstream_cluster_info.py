@@ -244,7 +244,7 @@ watched:
   type: float
 domain:
   description: The inspected JetStream domain.
-  returned: with system credentials
+  returned: success
   type: str
 accounts:
   description: Accounts for which RV(streams) includes every stream that has a live replica.
@@ -293,7 +293,7 @@ streams:
       C(whole) (fully replicated), C(consumers) and its replicas. Each replica reports its own C(last_seq) and
       C(messages).
     - Each stream also has its C(config) and C(created). With the system account, so has each durable consumer.
-    - With account credentials, a memory stream also has the C(version) of its server.
+    - With account credentials, a memory stream or a mirror also has the C(version) of its server.
     - C(merged_at) is the time at which a backup was merged into the stream. It requires that backup's repository in
       O(backups) or O(place).
   returned: success

@@ -279,9 +279,9 @@ async def _of_account(
         views.append(view)
         head = {"account": account, "stream": view.name, "messages": view.messages, "last_seq": view.last_seq}
         head.update({name: getattr(view, name) for name in ("first_seq", "first_ts", "last_ts", "created", "config")})
-        if stream.config.get("storage") == "memory":
+        if stream.config.get("storage") == "memory" or stream.config.get("mirror"):
             await api.ask_leaders([stream])
-            head.update(storage="memory", version=str(api.line_of(stream)))
+            head.update(storage=stream.config.get("storage"), version=str(api.line_of(stream)))
         streams.append(_shown(view, head))
         streams[-1]["consumers"] = [_shown(one, {"consumer": one.name}) for one in view.consumers]
         if stream.cluster:
@@ -318,6 +318,7 @@ async def _of_account(
         "scope": "account",
         "missing": missing,
         "taken": round(time.time(), 3),
+        "domain": api.own_domain,
         "accounts": [account] if lists else [],
         "account_ids": {ident: account},
         "servers": [],

@@ -152,6 +152,11 @@ class JetStream:
         own = str(info.get("domain") or "")
         return (self.domain or named or own) != own or not info.get("jetstream")
 
+    @property
+    def own_domain(self) -> str:
+        """The domain of this API. Until a response has named it, that of the connected server."""
+        return self.domain or str(self.connection.info.get("domain") or "")
+
     def at(self, prefix: str) -> JetStream:
         """The API of another domain or account, over the same connection."""
         other = JetStream(self.connection)

@@ -37,6 +37,12 @@ def removes_messages(config: t.Mapping[str, t.Any]) -> bool:
     return is_queue(config) or any(int(config.get(name) or 0) > 0 for name in limits)
 
 
+def is_local(entry: t.Mapping[str, t.Any], domain: str) -> bool:
+    """Whether an origin is in the same account. An external one can be, if it names our own domain."""
+    external = entry.get("external") or {}
+    return not external or str(external.get("api")) in ("$JS.API", f"$JS.{domain}.API" if domain else "$JS.API")
+
+
 class StreamState(dict[str, t.Any]):
     """The `state` of a stream. A missing number is 0, and a missing time is empty.
 

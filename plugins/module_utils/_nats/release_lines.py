@@ -320,6 +320,11 @@ class Line:
         return self.version < (2, 11, 6)
 
     @property
+    def rewinds_mirrors(self) -> bool:
+        """An R1 mirror that reconnects to a shorter origin takes on its last sequence, and hides later messages."""
+        return not self._has((2, 12, 9), (2, 14, 0))
+
+    @property
     def snapshot_can_desync(self) -> bool:
         """A snapshot of a replicated stream could desync it (nats-server 7655)."""
         return not self._has((2, 11, 12), (2, 12, 3), (2, 14, 0))

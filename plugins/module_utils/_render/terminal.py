@@ -18,7 +18,7 @@ from .table import WIDTH, Column, before_command, paragraph, table
 MOST_ROWS = 20
 MOST_STEPS = 60
 _LONGEST_TEXT = 720
-_MOST_COMMANDS = 8
+_MOST_COMMANDS = 12
 _LONGEST_COMMAND = 4000
 _OMITTED_COMMAND = "(this command is too long for a terminal; copy it from the report)"
 #: The statuses of results that are findings.

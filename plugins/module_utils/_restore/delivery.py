@@ -29,7 +29,7 @@ from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.fence import FENCED, fence_pause
 from .._nats.metadata import has_note
-from .._nats.model import Json, StreamInfo, is_queue
+from .._nats.model import Json, StreamInfo, is_local, is_queue
 from .._nats.subjects import takes
 from .._nats.unfinished import application_consumer
 from .._repository.checks.backup import Backup
@@ -49,7 +49,7 @@ from .live.consumers import expected_consumers, is_movable, own_config, recreate
 from .origins import positions as holders
 from .origins.followers import UNSEEN, Fate, Owner, move_own_consumer
 from .origins.positions import Position, api_of, find_positions, pass_copied, read_traces
-from .origins.sources import is_local, with_starts
+from .origins.sources import with_starts
 
 Stop = t.Callable[[], bool]
 # Nanoseconds. A mirror that cannot reach its origin tries again after two minutes at the latest.

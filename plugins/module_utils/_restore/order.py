@@ -9,8 +9,9 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._nats.model import is_local
 from .._repository.results import RestoreResult
-from .origins.sources import entries, is_local, origins
+from .origins.sources import entries, origins
 
 
 @dataclasses.dataclass(frozen=True)

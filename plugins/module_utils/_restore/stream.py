@@ -52,7 +52,7 @@ async def restore_stream(
     `deleted`: the stream that the caller has deleted for this restore.
     Raises on failure. If a stream was to be replaced, the error's `values` have `now`, `lost` and `safety_backup`.
     """
-    if options.stream and backup.mirrors(options.stream):
+    if options.stream and backup.mirrors(options.stream, session.js.own_domain):
         # The origin is recovered from its mirror, which stays and keeps its own consumers.
         backup = dataclasses.replace(backup, fitted=(), redefined=True)
     directory = await in_thread(lambda _stop: options.safety(session.account, options.stream or backup.stream))

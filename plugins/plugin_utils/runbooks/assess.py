@@ -26,7 +26,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
     POSITION_LOST,
     POSSIBLE_LOSSES,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import NO_OBJECT
 
@@ -179,7 +178,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 def _holds_nothing(ask: Ask, own: Variables, backups: Backups) -> bool:
     """Whether there is no set because there is no backup at all. Otherwise the module's sentence says what is there."""
     if backups.get("error") != "path_not_backup":
-        return backups.get("error") in ("path_not_found", "set_not_found")
+        return backups.get("error") in loss.NO_BACKUPS
     found = ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
     return not has_failed(found) and not found["backups"]
 
@@ -353,13 +352,7 @@ def _unprotected(facts: Facts, picture: Picture) -> t.Iterator[Finding]:
 
 
 def _has_snapshots(picture: Picture, stream: Stream) -> bool:
-    if stream.get("storage") != "memory":
-        return True
-    if own := dict(stream).get("version"):  # only in the view of an account, which sees no servers
-        return Line.of(str(own)).memory_snapshots
-    versions = {one["name"]: one["version"] for one in picture.get("servers") or () if one["alive"]}
-    relevant = [version for name, version in versions.items() if name == stream.get("leader")] or versions.values()
-    return all(Line.of(version).memory_snapshots for version in relevant)
+    return stream.get("storage") != "memory" or all(one.memory_snapshots for one in cluster.lines_of(picture, stream))
 
 
 def _loss_findings(facts: Facts) -> list[Finding]:
@@ -612,12 +605,13 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
     needed = {_account_of(one) for one in found if one["id"] in _NEXT or one.get("backup")} & lacking
     needed.update(one["objects"][0] for one in found if one["id"] == _NO_LOGIN)
     add = f"# Add a login for {listing(sorted(needed))} to jetstream_accounts or jetstream_credentials_dir."
-    commands = [add] if needed else []
+    recoveries = facts.get("recoveries", ())
+    commands = [*([add] if needed else []), *(step for one in recoveries for step in one["first"])]
     if any(one["id"] == "member_dead" for one in found):
         commands += _before_repair(facts, picture)
         commands += [run("node_loss", {"node_loss_server": name}) for name in cluster.dead_members(picture)]
     commands += comparison.restores_for(found)
-    commands += [step for one in facts.get("recoveries", ()) for step in one["steps"]]
+    commands += [step for one in recoveries for step in one["steps"]]
     for one in found:
         known = _NEXT.get(str(one["id"])) if _account_of(one) not in lacking else None
         if one["id"] == "restore_unfinished":
@@ -629,6 +623,9 @@ def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[st
             )
         elif known and one["remedy"]:
             commands += [*(before_backup if known == "backup" else ()), PLAYBOOK + known]
+    if any(one["steps"] for one in recoveries):
+        # The set of a mirror has recorded the loss of its origin.
+        commands.append(PLAYBOOK + "backup")
     accept = _acceptance(picture.get("findings") or ())
     return list(dict.fromkeys([*commands, *site_status.next_for(found), *accept]))
 

@@ -15,6 +15,7 @@ from integration import rounds
 from integration.restore import test_sourcing_streams as sourcing
 from integration.restore import test_whole_streams as queues
 from servers import oracle, wait_for
+from servers.ansible import run_module
 from servers.fixtures import MakeCluster, MakeServer
 from servers.sites import Sites
 
@@ -95,3 +96,26 @@ def test_a_stream_that_was_trimmed_during_its_snapshot(make_server):
     server = make_server(version="2.12.15")
     rounds.restore_stream(server, Path(__file__).parent / "cases" / "trimmed-during-snapshot")
     assert oracle.stream_info(server, "MOVING")["state"]["first_seq"] >= 832
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=AssertionError,
+    reason="Before nats-server 2.12.9, a restore does not refuse if it damages an R1 mirror that has newer messages.",
+)
+def test_a_mirror_that_is_ahead_on_an_old_server(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server(version="2.11.17")
+    rounds.create_stream(server, "S", subjects=["S.>"])
+    oracle.ask(server, "STREAM.CREATE.COPY", {"name": "COPY", "mirror": {"name": "S"}})
+    rounds.publish(server, "S.a", b"old")
+    rounds.backup_stream(server, tmp_path / "S", "S")
+    rounds.publish(server, "S.a", b"new")
+    rounds.wait_messages(server, "COPY", 2)
+    rounds.delete(server, ["S"])
+    if not run_module("jetstream_stream_restore", {**server.connection(), "path": str(tmp_path / "S")}).get("failed"):
+        wait_for(lambda: rewound(server), 90, "the mirror to reconnect")
+    assert not rewound(server)
+
+
+def rewound(server: Any) -> bool:
+    return oracle.stream_info(server, "COPY")["state"]["last_seq"] < 2

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from integration import rounds
+from integration.runbooks import test_outages as outages
 from integration.users import denied
 from servers import PASSWORD, bulk, oracle
 from servers.samples import make_streams
@@ -135,13 +136,43 @@ def test_the_defaults_need_no_root(user, work, stocked):
     assert "PLAIN" in (work / "page.html").read_text()
 
 
+def with_inventory(work, server):
+    """Write an inventory, and return the environment that selects it."""
+    logins = {"jetstream_system": server.connection("sys"), "jetstream_repository": "backups"}
+    logins["jetstream_reports"] = "reports"  # the user's other tests must not see this server's saved state
+    logins["jetstream_accounts"] = [{"name": "APP", **server.connection("app")}]
+    (work / "inventory.yml").write_text(json.dumps({"all": {"vars": logins}}))
+    return {"ANSIBLE_INVENTORY": "inventory.yml", **login(server)}
+
+
+@pytest.mark.slow
+def test_the_printed_commands_recover_from_a_mirror_and_restore_a_position(user, work, make_server):
+    server = outages.with_orders(make_server())
+    environment = with_inventory(work, server)
+
+    def follow(printed):
+        for command in re.findall(r"(?m)^next: ansible-(playbook .*)", printed):
+            done = user.run(*shlex.split(command), cwd=work, **environment)
+            assert done.returncode == 0, done.stdout
+            follow(done.stdout if "restore: planned." in done.stdout else "")
+
+    outages.create(server, "COPY", mirror={"name": "ORDERS"})
+    outages.add_consumer(server, "COPY", "reader")
+    play(user, work, "backup", **environment)
+    outages.publish(server, range(10, 20))
+    outages.caught_up(server)
+    before = outages.contents(server)
+    oracle.ask(server, "STREAM.DELETE.ORDERS")
+    oracle.ask(server, "CONSUMER.DELETE.COPY.reader")
+    follow(play(user, work, "assess", **environment))
+    assert outages.contents(server) == before
+    assert list(oracle.consumers(server, "COPY")) == ["reader"]
+    assert "Found no problems" in play(user, work, "assess", **environment)
+
+
 @pytest.mark.parametrize("has_later_backup", [False, True])
 def test_a_purge_is_reported_and_the_printed_command_undoes_it(user, work, stocked, has_later_backup):
-    logins = {"jetstream_system": stocked.connection("sys"), "jetstream_repository": "backups"}
-    logins["jetstream_reports"] = "reports"  # the user's other tests must not see this server's saved state
-    logins["jetstream_accounts"] = [{"name": "APP", **stocked.connection("app")}]
-    (work / "inventory.yml").write_text(json.dumps({"all": {"vars": logins}}))
-    before, environment = oracle.dump(stocked, "PLAIN"), {"ANSIBLE_INVENTORY": "inventory.yml", **login(stocked)}
+    before, environment = oracle.dump(stocked, "PLAIN"), with_inventory(work, stocked)
     play(user, work, "backup", **environment)
     oracle.ask(stocked, "STREAM.PURGE.PLAIN")
     if has_later_backup:

@@ -74,13 +74,16 @@ def contents(server, stream="ORDERS"):
     return [(one.time_ns, one.subject, one.sha256) for one in oracle.fetch(server, stream)]
 
 
+def with_orders(server, **config):
+    create(server, "ORDERS", subjects=["orders.>"], description="of the shop", **config)
+    add_consumer(server, "ORDERS", "worker")
+    publish(server, range(10))
+    return server
+
+
 @pytest.fixture
 def server(make_server):
-    made = make_server()
-    create(made, "ORDERS", subjects=["orders.>"], description="of the shop")
-    add_consumer(made, "ORDERS", "worker")
-    publish(made, range(10))
-    return made
+    return with_orders(make_server())
 
 
 @pytest.fixture
@@ -323,6 +326,67 @@ def test_the_mirror_is_found_with_account_credentials_and_an_object_store(server
     oracle.ask(server, "STREAM.DELETE.ORDERS")
     follow(books, assess(books))
     assert contents(server) == before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("login", ["sys", "app"])
+def test_a_mirror_that_names_its_own_domain(make_server, tmp_path, login):
+    server = with_orders(make_server(domain="hub"))
+    books = Runbooks(server, tmp_path, assess_sample_interval=0, assess_system=server.connection(login))
+    before = mirrored(server, books)
+    # Servers do not serve such a mirror. It has messages if it was moved here from a leafnode.
+    rounds.backup_stream(server, tmp_path / "leaf", "COPY")
+    oracle.ask(server, "STREAM.DELETE.COPY")
+    source = {"name": "ORDERS", "external": {"api": "$JS.hub.API"}}
+    rounds.restore_stream(server, tmp_path / "leaf", config={"mirror": source})
+    oracle.ask(server, "STREAM.DELETE.ORDERS")
+    follow(books, assess(books))
+    assert contents(server) == before
+    assert list(oracle.consumers(server, "ORDERS")) == ["worker"]
+
+
+@pytest.mark.slow
+def test_a_replicated_stream_returns_from_its_mirror(make_cluster, tmp_path):
+    cluster = with_orders(make_cluster(), num_replicas=3)
+    books = Runbooks(cluster, tmp_path)
+    before = mirrored(cluster, books)
+    oracle.ask(cluster, "STREAM.DELETE.ORDERS")
+    follow(books, assess(books))
+    assert contents(cluster) == before
+    assert oracle.stream_info(cluster, "ORDERS")["config"]["num_replicas"] == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.15.4"])
+def test_a_stream_returns_from_its_mirror_with_all_quotas_used(make_server, tmp_path, version):
+    limits = {"max_streams": 2, "max_consumers": 3, "max_file": 2 * 8192}
+    server = with_orders(make_server(version=version, accounts={"APP": {"jetstream": limits}}), max_bytes=8192)
+    books = Runbooks(server, tmp_path, assess_sample_interval=0)
+    before = mirrored(server, books, max_bytes=8192)
+    oracle.ask(server, "STREAM.DELETE.ORDERS")
+    follow(books, assess(books))
+    assert contents(server) == before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("version", ["2.10.29", "2.11.17"])
+def test_a_mirror_that_its_server_rewinds(make_server, tmp_path, version):
+    server = with_orders(make_server(version=version))
+    books = Runbooks(server, tmp_path, assess_sample_interval=0)
+    before, copied = mirrored(server, books), contents(server, "COPY")
+    oracle.ask(server, "STREAM.DELETE.ORDERS")
+    seen = assess(books)
+    for command in commands(seen)[:2]:
+        assert (done := books.paste(command)).code == 0, done.output
+    assert "rolls COPY back to sequence 10" in done.output
+    wait_for(lambda: oracle.stream_info(server, "COPY")["state"]["last_seq"] == 10, 90, "COPY to reconnect")
+    follow(books, seen, "Recover the newer")
+    assert contents(server) == before
+    publish(server, [20])
+    caught_up(server)
+    assert contents(server, "COPY") == copied + contents(server)[-1:]
+    assert oracle.stream_info(server, "COPY")["state"]["messages"] == 21
+    is_clean(books)
 
 
 @pytest.mark.slow

@@ -143,7 +143,7 @@ def test_no_remedy_is_cut_off(names: int) -> None:
 
 
 def test_commands_that_do_not_fit_are_counted() -> None:
-    assert "next: ... and 2 more in the report" in terminal(made(next=list("abcdefghij")))
+    assert "next: ... and 2 more in the report" in terminal(made(next=list("abcdefghijklmn")))
 
 
 @pytest.mark.parametrize(("account", "times"), [("$G", 1), ("APP", 0), ("$GOLD", 0)])

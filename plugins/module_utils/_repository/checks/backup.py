@@ -18,7 +18,7 @@ from ..._base.files import DATA, SIDE_FILE, UnreadableError, file_size, read_opt
 from ..._base.lookup import is_regular, status
 from ..._base.notes import Note
 from ..._base.times import ZERO, format_ns, parse_ns
-from ..._nats.model import Json, StreamState
+from ..._nats.model import Json, StreamState, is_local
 from ..._nats.unfinished import application_config, application_consumer, fence_of
 from ..._snapshot.check.consistency import check_directory_consistency
 from ..._snapshot.check.file import check_file
@@ -184,10 +184,10 @@ class Backup:
         """The time of the last message that can be in the archive, in nanoseconds since 1970."""
         return max(parse_ns(state.last_ts or ZERO) for state in self._ends)
 
-    def mirrors(self, stream: str) -> bool:
+    def mirrors(self, stream: str, domain: str) -> bool:
         """Whether it is the backup of a mirror of this stream, and so has that stream's sequences and times."""
         mirror = self.config.get("mirror") or {}
-        return stream != self.stream and mirror.get("name") == stream and not mirror.get("external")
+        return stream != self.stream and mirror.get("name") == stream and is_local(mirror, domain)
 
     def suspected(self, found: Suspicion | None) -> Backup:
         """The backup with a suspicion that arose when its messages were read. An earlier one stays."""

@@ -92,7 +92,7 @@ async def _after_other_merge(
 ) -> tuple[Stored, History] | None:
     """For a stream that another backup was merged into first; `None` if it is not that stream."""
     backup, newest = stored.backup, _newest(stored.backup)
-    if not held or info.config.get("mirror") or not _is_of(backup, info):
+    if not held or info.config.get("mirror") or not _is_of(js, backup, info):
         return None
     last, later = await around(js, info.name, newest, held.first, held.last)
     if last is None:
@@ -121,8 +121,8 @@ async def _after_other_merge(
     return shifted, History(kind, end) if has_room else History(kind, last.sequence, end - last.sequence)
 
 
-def _is_of(backup: Backup, info: StreamInfo) -> bool:
-    return backup.stream == info.name or backup.mirrors(info.name)
+def _is_of(js: JetStream, backup: Backup, info: StreamInfo) -> bool:
+    return backup.stream == info.name or backup.mirrors(info.name, js.own_domain)
 
 
 def _was_restored(info: StreamInfo, merges: Merges, since_ns: int) -> bool:
@@ -211,7 +211,7 @@ async def _ends_alike(js: JetStream, stored: Stored, info: StreamInfo, live: Ran
 async def _require_successor(js: JetStream, backup: Backup, info: StreamInfo, later: Ranges) -> None:
     """Without a common message, the stream must have taken the place of the one that was backed up."""
     ours, theirs = info.config.get("subjects") or (), backup.config.get("subjects") or ()
-    if not _is_of(backup, info):
+    if not _is_of(js, backup, info):
         raise _other_stream(backup, info, "The two streams have no messages in common")
     if ours and theirs and not any(overlaps(one, other) for one in ours for other in theirs):
         raise _other_stream(backup, info, "The two streams have no subjects or messages in common")

@@ -57,7 +57,7 @@ async def plan_as_merge(
     with reading(backup), meter.waiting(f"Comparing {info.name} with its backup"):
         renaming = renaming_of(backup.config, info.name, {"mirror": None, **info.config})
         stored = await to_its_end(functools.partial(Stored, backup, data, job.options.selection, renaming=renaming))
-        if backup.mirrors(info.name):
+        if backup.mirrors(info.name, js.own_domain):
             await to_its_end(stored.end_at_until)
         merge = await plan_merge(js, job, stored, info)
     choice, found = Choice(Requests(merge.config, merge.config)), _described(job, merge, info)

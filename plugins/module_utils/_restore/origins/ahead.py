@@ -15,11 +15,11 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.times import parse_ns
 from ..._nats.api import JetStream
-from ..._nats.model import Json, StoredMessage, StreamInfo
+from ..._nats.model import Json, StoredMessage, StreamInfo, is_local
 from ..._repository.manifest import source_key
 from ..._snapshot.sources import parse_source
 from .followers import last_copied_live
-from .sources import entries, is_local
+from .sources import entries
 
 # How many sequences after the backup's last one to compare.
 _LOOK = 16

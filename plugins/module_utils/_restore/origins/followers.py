@@ -21,12 +21,12 @@ from ..._nats.errors import (
     RequestTimeoutError,
     TooLargeError,
 )
-from ..._nats.model import Json, Listing, StreamInfo, StreamState, is_queue
+from ..._nats.model import Json, Listing, StreamInfo, StreamState, is_local, is_queue
 from ..._nats.subjects import filters_of
 from ..._repository.manifest import ConsumerRecord, reported_sources, source_key
 from ..._snapshot.sources import Copied, parse_source
 from ..._snapshot.states import time_ns
-from .sources import entries, is_local, origins
+from .sources import entries, origins
 
 _BATCH = 128
 # How many messages to read from the end to find the last one of each source. Otherwise a warning says so.
@@ -75,8 +75,8 @@ class Follower:
 def reads_here(js: JetStream, entry: Json, api: str = "") -> bool:
     """Whether the origin of a source or mirror is in the account and domain of `js`. `api`: as in `Follower`."""
     if api:
-        return (entry.get("external") or {}).get("api") == f"$JS.{_domain(js)}.API"
-    return is_local(entry, _domain(js))
+        return (entry.get("external") or {}).get("api") == f"$JS.{js.own_domain}.API"
+    return is_local(entry, js.own_domain)
 
 
 class Target(t.Protocol):
@@ -221,21 +221,17 @@ async def fates(
         owner = Owner.of(record.config)
         if account and owner.account == backed_up != account:
             found[record.name] = Fate(False)  # it copies from the account of the backup, not from this one
-        elif owner.domain != _domain(js) and owner.domain:
+        elif owner.domain != js.own_domain and owner.domain:
             found[record.name] = Fate(await _lives_in_domain(js, owner, origin))
         elif account and owner.account != account:
             found[record.name] = Fate(None)
         else:
             own = [one for config in configs if config.get("name") == owner.stream for one in entries(config)]
-            own = [one for one in own if _is_for(record.config, one, origin) and is_local(one, _domain(js))]
+            own = [one for one in own if _is_for(record.config, one, origin) and is_local(one, js.own_domain)]
             follower = next((one for one in followers if one.info.name == owner.stream and not one.api), None)
-            lives = bool(own) if owner.domain == _domain(js) else None
+            lives = bool(own) if owner.domain == js.own_domain else None
             found[record.name] = Fate(lives, _copied(follower, own[0]) if follower and own else None)
     return found
-
-
-def _domain(js: JetStream) -> str:
-    return js.domain or str(js.connection.info.get("domain") or "")
 
 
 def _is_for(consumer: Json, entry: Json, origin: str) -> bool:
@@ -265,7 +261,7 @@ async def wait_until_deletable(js: JetStream, config: Json, restored: t.Collecti
 
     A cluster looks for restored consumers after 5 s, and creates those again that it misses: without their positions.
     """
-    for name in sorted(origins(config, _domain(js))) if js.clustered and js.line.resets_consumers else ():
+    for name in sorted(origins(config, js.own_domain)) if js.clustered and js.line.resets_consumers else ():
         origin = None
         # An origin that this run has restored must answer. Otherwise the wait would be left out when it matters.
         with contextlib.suppress(*(() if name in restored else UNSEEN)):
@@ -291,6 +287,6 @@ async def move_own_consumer(js: JetStream, stream: str, entry: Json, copied: int
         account = str((await js.user_info()).get("account") or "") if found else ""
         for consumer in found:
             config = consumer.config
-            own = Owner.of(config) == Owner(stream, account, _domain(js))
+            own = Owner.of(config) == Owner(stream, account, js.own_domain)
             if own and _is_for(config, entry, origin) and consumer.ack_floor.get("stream_seq", 0) != copied:
                 await js.reset_consumer(origin, consumer.name, copied + 1)

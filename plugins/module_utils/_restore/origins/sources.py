@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._nats.model import Json
+from ..._nats.model import Json, is_local
 from ..._repository.manifest import source_key
 
 
@@ -41,12 +41,6 @@ def start_from(config: Json, keys: t.AbstractSet[str], start: int) -> Json | Non
 
 def _starting_at(source: Json, start: int) -> Json:
     return {**{key: value for key, value in source.items() if key != "opt_start_time"}, "opt_start_seq": start}
-
-
-def is_local(entry: t.Mapping[str, t.Any], domain: str) -> bool:
-    """Whether an origin is in the same account. An external one can be, if it names our own domain."""
-    external = entry.get("external") or {}
-    return not external or str(external.get("api")) in ("$JS.API", f"$JS.{domain}.API" if domain else "$JS.API")
 
 
 def same_but_starts(wanted: Json, found: Json) -> Json:

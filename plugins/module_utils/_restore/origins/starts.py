@@ -23,6 +23,7 @@ from ..._base.progress import meter
 from ..._base.text import count, sequences
 from ..._base.times import SECOND
 from ..._base.waiting import until
+from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.metadata import STARTS, has_note, without_note
@@ -154,7 +155,16 @@ async def continue_after_restore(
         else:
             cause = "will_miss"
             outcome = f"{follower.info.name} will miss new messages up to sequence {follower.last}. "
-            if not follower.keys:
+            if (
+                not follower.keys
+                and replicas_of(follower.info.config) == 1
+                and js.line_of(follower.info).rewinds_mirrors
+            ):
+                outcome = (
+                    f"This nats-server version rolls {follower.info.name} back to sequence {last} within seconds, and "
+                    "damages it. Only a backup of the mirror can return the missing messages. "
+                )
+            elif not follower.keys:
                 outcome += "It may have the only copy of the missing ones. To recover them, run the assess runbook. "
             outcome += (
                 "To discard its newer messages, restore it from the same backup with on_conflict: replace, or delete "

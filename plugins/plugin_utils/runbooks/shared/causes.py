@@ -12,14 +12,12 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, count_of, is_or_are, listing
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import (
-    CERTAIN_LOSSES,
-    POSITION_LOST,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import POSITION_LOST
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.terminal import Cause
 
 from . import cluster, verdict
 from .facts import ClusterFacts
+from .mirrors import REPAIRABLE
 from .modules import ran
 from .repository import newest_backups, time_span
 from .results import Finding, Holding, Picture
@@ -63,7 +61,7 @@ def group(facts: ClusterFacts, findings: t.Iterable[Finding], mirrors: t.Mapping
         explained, found = [one for one in found if is_explained(one)], [one for one in found if not is_explained(one)]
     alike: dict[tuple[str, str, bool], list[Finding]] = {}
     for one in found:
-        from_mirror = one["id"] in (*CERTAIN_LOSSES, "stream_purged") and one["objects"][0] in mirrors
+        from_mirror = one["id"] in REPAIRABLE and one["objects"][0] in mirrors
         # Its remedy has a command for this one stream. The commands under next are for all of them.
         is_restorable = bool(one["remedy"] and (one.get("backup") or from_mirror))
         alike.setdefault((one["severity"], one["id"], is_restorable), []).append(one)

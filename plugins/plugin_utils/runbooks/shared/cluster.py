@@ -20,7 +20,7 @@ from ..report import sentence_of
 from .accounts import index_of
 from .facts import ClusterFacts
 from .modules import has_failed, ran, refusal_words
-from .results import Change, Finding, Group, Peer, Picture, Server
+from .results import Change, Finding, Group, Peer, Picture, Server, Stream
 
 SYSTEM_USER = (
     "Set jetstream_system to the credentials of a system account user. If none exists, as with the Helm "
@@ -350,3 +350,12 @@ class CatchUp:
         if not group["leader"]:
             return "no leader"
         return f"at sequence {own['last_seq']} of {mark}" if own["last_seq"] < mark else ""
+
+
+def lines_of(picture: Picture, stream: Stream) -> list[Line]:
+    """The version of a stream's leader. If that is unknown, those of all live servers."""
+    if own := dict(stream).get("version"):  # only in the view of an account, which sees no servers
+        return [Line.of(str(own))]
+    versions = {one["name"]: one["version"] for one in picture.get("servers") or () if one["alive"]}
+    relevant = [version for name, version in versions.items() if name == stream.get("leader")] or versions.values()
+    return [Line.of(version) for version in relevant]

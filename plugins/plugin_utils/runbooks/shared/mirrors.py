@@ -6,6 +6,8 @@
 
 A mirror keeps the sequences and times of its origin. So its backup can be merged into the origin like one of the
 origin's own. It also keeps what the origin has deleted on purpose, so the merge starts after the origin's backup.
+
+The mirror is backed up before anything else: it has the only copy, and older servers damage it once the origin returns.
 """
 
 from __future__ import annotations
@@ -17,10 +19,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CERTAIN_LOSSES
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.account_limits import replicas_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import BUCKETS, is_local
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State, time_ns
 
 from ..report import Json
-from . import saved_state
+from . import cluster, saved_state
 from .accounts import index_of, state_of
 from .facts import ClusterFacts
 from .modules import BACKUP_INFO, Ask, ran
@@ -29,15 +33,20 @@ from .results import Finding, Picture, Stream
 from .variables import ClusterVariables
 
 _AWAY, _PURGED = "stream_only_on_dead_server", "stream_purged"
-_BUCKETS = ("KV_", "OBJ_")
+#: The findings about an origin whose messages a mirror can return.
+REPAIRABLE = (*CERTAIN_LOSSES, _AWAY, _PURGED)
 
 
 class Recovery(t.TypedDict):
-    """`origin`, `mirror`: labels. `is_reported`: a finding about the origin's loss exists already."""
+    """`origin`, `mirror`: labels. `is_reported`: a finding about the origin's loss exists already.
+
+    `first` has to run before the origin is restored, and `steps` after that.
+    """
 
     origin: str
     mirror: str
     detail: str
+    first: list[str]
     steps: list[str]
     is_reported: bool
 
@@ -55,11 +64,7 @@ def look(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> list[Recovery]
     picture = ran(facts.get("cluster"))
     asked_ns = (server_time_of(picture) - picture.get("duration", 0)) * SECOND
     live = {_label(one): one for one in picture.get("streams") or ()}
-    losses = {
-        one["objects"][0]: one
-        for one in reversed(picture.get("findings") or ())
-        if one["id"] in (*CERTAIN_LOSSES, _AWAY, _PURGED)
-    }
+    losses = {one["objects"][0]: one for one in reversed(picture.get("findings") or ()) if one["id"] in REPAIRABLE}
     found = []
     for label, mirror in _best_mirrors(picture).items():
         origin, loss = live.get(label), losses.get(label)
@@ -74,7 +79,7 @@ def look(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> list[Recovery]
         if wanted:
             creates = now is None and loss is not None and not _backup_path(facts, loss)
             config = _config(ask, own, label, mirror) if creates else {}
-            found.append(_recovery(facts, label, mirror, wanted, config, is_reported=loss is not None))
+            found.append(_recovery(facts, label, mirror, wanted, config, loss))
     return found
 
 
@@ -96,14 +101,15 @@ def _renames(mirror: Stream) -> bool:
     """Whether the mirror stores other subjects than its origin. A restore renames those of a bucket back."""
     source = _source(mirror)
     changes = any(one.get("dest") not in (None, "", one.get("src")) for one in source.get("subject_transforms") or ())
-    return changes and not (mirror["stream"].startswith(_BUCKETS) and source["name"].startswith(_BUCKETS))
+    return changes and not (mirror["stream"].startswith(BUCKETS) and source["name"].startswith(BUCKETS))
 
 
 def _best_mirrors(picture: Picture) -> dict[str, Stream]:
     """The most complete mirror of each origin in the same account, by the origin's label."""
-    streams = (one for one in picture.get("streams") or () if _source(one) and one["messages"])
+    mirrors = (one for one in picture.get("streams") or () if _source(one) and one["messages"])
+    streams = (one for one in mirrors if is_local(_source(one), picture.get("domain") or ""))
     ranked = sorted(streams, key=lambda one: (not _renames(one), not _filters(one), one["last_seq"], one["messages"]))
-    return {f"{one['account']} > {_source(one)['name']}": one for one in ranked if not _source(one).get("external")}
+    return {f"{one['account']} > {_source(one)['name']}": one for one in ranked}
 
 
 def _backup_path(facts: ClusterFacts, loss: Finding) -> str:
@@ -164,18 +170,21 @@ def _config(ask: Ask, own: ClusterVariables, label: str, mirror: Stream) -> Json
 
 
 def _recovery(
-    facts: ClusterFacts, label: str, mirror: Stream, wanted: _Range, config: Json, *, is_reported: bool
+    facts: ClusterFacts, label: str, mirror: Stream, wanted: _Range, config: Json, loss: Finding | None
 ) -> Recovery:
     name, origin = mirror["stream"], _source(mirror)["name"]
-    only = f", but only for {', '.join(_filters(mirror))}" if _filters(mirror) and not name.startswith(_BUCKETS) else ""
+    only = f", but only for {', '.join(_filters(mirror))}" if _filters(mirror) and not name.startswith(BUCKETS) else ""
     detail = f"Its mirror {name} {wanted.held}{only}."
     account = index_of(facts).for_command(mirror["account"])
     # Mirrors are often excluded from backups.
     is_included = newest_backups(facts).get((mirror["account"], name), {}).get("status") not in (None, "carried")
-    steps = [run("backup", {"backup_streams": [f"{account}>{name}"], "backup_exclude": "" if is_included else "[]"})]
+    first = [
+        f"# First save the messages of {origin} that only its mirror {name} has:",
+        run("backup", {"backup_streams": [f"{account}>{name}"], "backup_exclude": "" if is_included else "[]"}),
+    ]
+    steps = []
     if _renames(mirror):
         detail += " The mirror stores them under other subjects, so an application has to publish them again."
-        steps.insert(0, f"# Save the messages of {origin} that only its mirror {name} has:")
     else:
         variables = {
             "restore_account": account,
@@ -186,9 +195,25 @@ def _recovery(
             "restore_until": wanted.until,
             **({"restore_config": config} if config else {}),
         }
-        steps.insert(0, f"# Recover the newer messages of {origin} from its mirror {name}:")
-        steps.append(run("restore", variables))
-    return {"origin": label, "mirror": _label(mirror), "detail": detail, "steps": steps, "is_reported": is_reported}
+        steps += [f"# Recover the newer messages of {origin} from its mirror {name}:", run("restore", variables)]
+        if _may_be_rewound(ran(facts.get("cluster")), mirror) and not (loss and loss["id"] == _PURGED):
+            again = {"restore_account": account, "restore_streams": [name], "restore_on_conflict": "replace"}
+            steps += [
+                f"# This nats-server version damages {name} while {origin} is behind it. Restore the mirror too:",
+                run("restore", again),
+            ]
+    return {
+        "origin": label,
+        "mirror": _label(mirror),
+        "detail": detail,
+        "first": first,
+        "steps": steps,
+        "is_reported": loss is not None,
+    }
+
+
+def _may_be_rewound(picture: Picture, mirror: Stream) -> bool:
+    return replicas_of(mirror["config"]) == 1 and any(one.rewinds_mirrors for one in cluster.lines_of(picture, mirror))
 
 
 def with_mirrors(findings: t.Iterable[Finding], recoveries: t.Sequence[Recovery]) -> list[Finding]:
@@ -196,7 +221,7 @@ def with_mirrors(findings: t.Iterable[Finding], recoveries: t.Sequence[Recovery]
     details = {one["origin"]: one["detail"] for one in recoveries}
     found: list[Finding] = [
         {**one, "detail": f"{one['detail']} {details[one['objects'][0]]}"}
-        if one["id"] in (*CERTAIN_LOSSES, _AWAY, _PURGED) and one["objects"][0] in details
+        if one["id"] in REPAIRABLE and one["objects"][0] in details
         else one
         for one in findings
     ]

@@ -198,6 +198,7 @@ class Picture(Result, total=False):
     """The cluster. With the login of an account, or of a standalone server, it has no `meta`."""
 
     scope: str
+    domain: str
     taken: float
     clock_offset: float
     missing: list[str]
