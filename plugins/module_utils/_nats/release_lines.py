@@ -319,10 +319,10 @@ class Line:
         """After the restore of a replicated stream, one server fails /healthz until it restarts (nats-server 7019)."""
         return self.version < (2, 11, 6)
 
-    @property
-    def rewinds_mirrors(self) -> bool:
+    def rewinds(self, config: t.Mapping[str, t.Any]) -> bool:
         """An R1 mirror that reconnects to a shorter origin takes on its last sequence, and hides later messages."""
-        return not self._has((2, 12, 9), (2, 14, 0))
+        is_r1_mirror = bool(config.get("mirror")) and int(config.get("num_replicas") or 1) == 1
+        return is_r1_mirror and not self._has((2, 12, 9), (2, 14, 0))
 
     @property
     def snapshot_can_desync(self) -> bool:

@@ -23,7 +23,6 @@ from ..._base.progress import meter
 from ..._base.text import count, sequences
 from ..._base.times import SECOND
 from ..._base.waiting import until
-from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.metadata import STARTS, has_note, without_note
@@ -155,11 +154,7 @@ async def continue_after_restore(
         else:
             cause = "will_miss"
             outcome = f"{follower.info.name} will miss new messages up to sequence {follower.last}. "
-            if (
-                not follower.keys
-                and replicas_of(follower.info.config) == 1
-                and js.line_of(follower.info).rewinds_mirrors
-            ):
+            if js.line_of(follower.info).rewinds(follower.info.config):
                 outcome = (
                     f"This nats-server version rolls {follower.info.name} back to sequence {last} within seconds, and "
                     "damages it. Only a backup of the mirror can return the missing messages. "

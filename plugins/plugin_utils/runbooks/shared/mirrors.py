@@ -19,7 +19,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CERTAIN_LOSSES
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.account_limits import replicas_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import BUCKETS, is_local
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State, time_ns
 
@@ -196,7 +195,8 @@ def _recovery(
             **({"restore_config": config} if config else {}),
         }
         steps += [f"# Recover the newer messages of {origin} from its mirror {name}:", run("restore", variables)]
-        if _may_be_rewound(ran(facts.get("cluster")), mirror) and not (loss and loss["id"] == _PURGED):
+        is_rewound = any(one.rewinds(mirror["config"]) for one in cluster.lines_of(ran(facts.get("cluster")), mirror))
+        if is_rewound and not (loss and loss["id"] == _PURGED):
             again = {"restore_account": account, "restore_streams": [name], "restore_on_conflict": "replace"}
             steps += [
                 f"# This nats-server version damages {name} while {origin} is behind it. Restore the mirror too:",
@@ -210,10 +210,6 @@ def _recovery(
         "steps": steps,
         "is_reported": loss is not None,
     }
-
-
-def _may_be_rewound(picture: Picture, mirror: Stream) -> bool:
-    return replicas_of(mirror["config"]) == 1 and any(one.rewinds_mirrors for one in cluster.lines_of(picture, mirror))
 
 
 def with_mirrors(findings: t.Iterable[Finding], recoveries: t.Sequence[Recovery]) -> list[Finding]:
