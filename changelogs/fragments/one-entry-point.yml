@@ -25,3 +25,4 @@ bugfixes:
     jetstream_cluster_info - ``consumer_position_lost`` is reported if a server starts with an older disk, on which a queue
     still has its finished jobs.
   - restore - the warning about a mirror that is ahead of its origin says if the server, before 2.12.9, will damage it.
+  - jetstream_cluster_info - a consumer that keeps up with a busy stream no longer causes ``consumer_ahead_of_stream``.

@@ -17,7 +17,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from .._base.text import count, listing
 from .._cluster.accounts import AccountIndex
-from .._cluster.findings import copies, sourcing, strays, unloadable, usage
+from .._cluster.findings import consumers_ahead, copies, sourcing, strays, unloadable, usage
 from .._cluster.findings.finding import CRITICAL, WARNING, Finding
 from .._cluster.findings.health import Held, by_item, find, on_silent_servers, unasked_accounts, without_server
 from .._cluster.findings.losses import Losses
@@ -87,6 +87,7 @@ async def info(context: Context) -> Outcome:
             if params["simulate_loss"]:
                 raise
             return await _of_account(context, watch.system.connection, exc, place, lists=lists)
+        of_consumers = await consumers_ahead.findings(watch, picture)
         differences = await copies.confirmed(watch, picture, params["sample_interval"])
         astray = await _strays(context, watch, picture, params["sample_interval"])
         of_origins = await sourcing.findings(watch, picture, params["sample_interval"])
@@ -105,7 +106,7 @@ async def info(context: Context) -> Outcome:
         *on_silent_servers(picture, held),
         *unasked_accounts(picture, held, silent, await _refused(context, picture)),
     )
-    every = find(picture, (*of_copies, *of_origins, *of_usage, *losses_found, *of_accounts))
+    every = find(picture, (*of_copies, *of_consumers, *of_origins, *of_usage, *losses_found, *of_accounts))
     found, unloaded = unloadable.instead_of(every, await unloadable_streams(context, picture, known.accounts, every))
     values = {
         "schema": SCHEMA,

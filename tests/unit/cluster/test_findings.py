@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.plan import quorum_refusals
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings import consumers_ahead
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CRITICAL, Finding
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.health import (
     find,
@@ -133,9 +134,11 @@ def test_consumers_ahead_and_limits() -> None:
     on = make.group(3, *THREE, alive=ALIVE)
     stream = make.stream("S", on, limits={"max_msgs": 10})
     ahead = dataclasses.replace(stream, consumers=(Consumer("APP", "S", "c", True, on, delivered=12),))
-    told = found(make.picture(THREE, ALIVE, (ahead,)))
-    assert told["consumer_ahead_of_stream"] == Mentions("sequence 12", "stream", "10")
-    assert "stream_near_limit" in told
+    first, reached = (make.picture(THREE, ALIVE, (one,)) for one in (ahead, dataclasses.replace(ahead, last_seq=12)))
+    (told,) = consumers_ahead.compare(first, first)
+    assert (told.id, told.detail) == ("consumer_ahead_of_stream", Mentions("sequence 12", "stream", "10"))
+    assert not list(consumers_ahead.compare(first, reached))
+    assert "stream_near_limit" in found(first)
 
 
 def test_placement() -> None:

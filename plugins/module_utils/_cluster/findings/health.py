@@ -466,17 +466,6 @@ def _limits(stream: Stream) -> Found:
             yield Finding("stream_near_limit", INFO, (stream.label,), detail, remedy)
 
 
-def _ahead(stream: Stream, consumer: Consumer) -> Found:
-    furthest = max(consumer.delivered, consumer.ack_floor)
-    if stream.group.leader and consumer.group.leader and furthest > stream.last_seq:
-        detail = (
-            f"The consumer is at sequence {furthest}, but its stream ends at {stream.last_seq}. It will skip new "
-            "messages up to its position."
-        )
-        remedy = "The stream was restored or rolled back. Reset or recreate the consumer."
-        yield Finding("consumer_ahead_of_stream", CRITICAL, (consumer.label,), detail, remedy)
-
-
 def _alone(alone: t.Mapping[str, list[str]]) -> Found:
     for key, labels in sorted(alone.items()):
         kind, holder = key.split("|", 1)
@@ -497,7 +486,6 @@ def of_groups(picture: Picture) -> Found:
         for consumer in stream.consumers:
             yield from _quorum(picture, consumer, alone)
             yield from _copies(picture, stream, consumer)
-            yield from _ahead(stream, consumer)
     yield from _alone(alone)
 
 
