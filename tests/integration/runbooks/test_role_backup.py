@@ -162,7 +162,7 @@ WRONG: list[tuple[str, dict[str, Any], str]] = [
     ("restore", {"restore_before": "2020-01-01T00:00:00Z"}, r"sets: 20\d{6}T"),
     ("restore", {"restore_before": "yesterday"}, "'yesterday'.* time"),
     ("restore", {"restore_set": "20200101T000000Z"}, r"sets: 20\d{6}T"),
-    ("restore", {"restore_options": {"replica": 1}}, ": config, replicas"),
+    ("restore", {"restore_options": {"replica": 1}}, ": 'config', 'replicas'"),
     ("restore", {"jetstream_repository": "/nowhere/at/all"}, "no backups.* /nowhere/at/all"),
     ("cluster_loss", {"cluster_loss_confirm": "n2"}, "cluster_loss_confirm.*'n2'.*'n1'"),
     ("cluster_loss", {"cluster_loss_streams": ["PLAN"]}, ": EMPTY, PLAIN"),
