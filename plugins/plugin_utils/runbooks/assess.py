@@ -31,11 +31,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.report i
 
 from . import site_status
 from .report import Draft, Json, ResultEntry, module_warnings, result_entry, sentence_of
-from .shared import causes, cluster, comparison, given_up, loss, mirrors, open_losses, pods, routes, strays, verdict
+from .shared import causes, cluster, comparison, given_up, mirrors, open_losses, pods, routes, strays, verdict
 from .shared.accounts import directory_ids, index_of, of_cluster
 from .shared.facts import BaseDecision, ClusterFacts
 from .shared.modules import BACKUP_INFO, BACKUP_REPORT, CLUSTER_INFO, Ask, checked, has_failed, ran
-from .shared.repository import newest_backups, newest_sets, only_older, store_options, time_span
+from .shared.repository import NO_BACKUPS, newest_backups, newest_sets, only_older, store_options, time_span, unreadable
 from .shared.results import Backups, Finding, Holding, Overview, Picture, Server, Stream
 from .shared.runbook import Runbook
 from .shared.sites import SiteVariables
@@ -178,7 +178,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 def _holds_nothing(ask: Ask, own: Variables, backups: Backups) -> bool:
     """Whether there is no set because there is no backup at all. Otherwise the module's sentence says what is there."""
     if backups.get("error") != "path_not_backup":
-        return backups.get("error") in loss.NO_BACKUPS
+        return backups.get("error") in NO_BACKUPS
     found = ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
     return not has_failed(found) and not found["backups"]
 
@@ -543,7 +543,7 @@ def conclude(facts: Facts) -> Draft:
             report["sentence"] = f"{numbers}. Most severe: {named}. {first['detail']}"
         # A simulated loss has not happened.
         rest = [one for one in rest if one["id"] != "loss_simulated"]
-        if any(one["id"] == "no_backups" for one in rest) and (why := loss.unreadable(ran(facts.get("backups")))):
+        if any(one["id"] == "no_backups" for one in rest) and (why := unreadable(ran(facts.get("backups")))):
             rest = [*(one for one in rest if one["id"] != "no_backups"), verdict.not_checked("the backups", why)]
         verdict.close(report, rest)
     wanted = facts.get("fail_on") or "none"

@@ -35,11 +35,11 @@ from .report import (
     result_entry,
     sentence_of,
 )
-from .shared import comparison, coverage, loss, open_losses, strays, verdict
+from .shared import comparison, coverage, open_losses, strays, verdict
 from .shared.accounts import add_logins, of_cluster
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
-from .shared.repository import account_names, full_backups, listed_name, sets_for_names
+from .shared.repository import account_names, full_backups, listed_name, sets_for_names, unreadable
 from .shared.results import (
     AccountBackup,
     Accounts,
@@ -468,7 +468,7 @@ def conclude(facts: Facts) -> Draft:
         report["warnings"].insert(0, f"Cannot compare the replicas with their stream leaders: {why}")
         unchecked.append(verdict.because("whether the replicas match their leaders", why))
         unchecked.append("whether every account is backed up")
-    reasons = filter(None, map(loss.unreadable, (facts.get("seen") or {}).get("results") or ()))
+    reasons = filter(None, map(unreadable, (facts.get("seen") or {}).get("results") or ()))
     unchecked += [verdict.because("the newest backup sets", one) for one in reasons]
     behind = _places_behind(facts.get("copies") or (), facts.get("old_copies") or ()) if report.get("failure") else ""
     followers = [one["name"] for _account, one in _selected(facts, "differing_replicas") if not one["has_more"]]

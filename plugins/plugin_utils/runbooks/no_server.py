@@ -11,9 +11,8 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
 
 from .shared import modules
-from .shared.loss import unreadable
 from .shared.modules import Ask
-from .shared.repository import newest_sets, stored_backups, time_span
+from .shared.repository import newest_sets, stored_backups, time_span, unreadable
 from .shared.variables import BaseVariables
 
 #: The modules with which a plan first connects to the cluster.

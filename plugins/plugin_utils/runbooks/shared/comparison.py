@@ -25,10 +25,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
 )
 
 from ..report import Draft, Json, Step, result_entry, sentence_of
-from . import accounts, cluster, files, given_up, loss, pods, records, restoring, strays, verdict
+from . import accounts, cluster, files, given_up, pods, records, restoring, strays, verdict
 from .facts import ClusterFacts, Comparison
 from .modules import CLUSTER_INFO, STAT, Ask, StoredRecords, ran
-from .repository import source_options, store_options, stored_backups
+from .repository import source_options, store_options, stored_backups, unreadable
 from .results import Finding, Picture
 from .variables import ClusterVariables
 
@@ -124,7 +124,7 @@ def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
     restored, runs = given_up.restored_now(facts.get("recovered")), facts.get("runs") or ()
     restored += given_up.with_ids(restoring.restored(runs), given_up.restored_ids(runs))
     known, unchecked = known_before(ask, own, picture, restored)
-    if why := loss.unreadable(stored):
+    if why := unreadable(stored):
         unchecked.append(verdict.not_checked("the backups", why))
     # One look does not tell a stray copy from a follower that has answered a moment after its leader.
     options = {**known, **backups, "sample_interval": BRIEF}

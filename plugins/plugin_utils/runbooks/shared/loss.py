@@ -16,19 +16,17 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import BUCKETS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 
-from ..report import Loss, ResultEntry, Step, Warnings, in_account, result_entry, sentence_of
+from ..report import Loss, ResultEntry, Step, Warnings, in_account, result_entry
 from .accounts import add_logins, directories, directory_ids, index_of
 from .cluster import unlisted_accounts, whole_again
 from .facts import BaseDecision, ClusterFacts, Output, Recoveries
-from .modules import CLUSTER_INFO, Ask, Module, checked, entry_of, has_failed, ran
-from .repository import source_options, store_login, store_options, stored_backups
-from .results import Backup, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal, Result
+from .modules import CLUSTER_INFO, Ask, Module, checked, entry_of, ran
+from .repository import source_options, store_login, store_options, stored_backups, unreadable
+from .results import Backup, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal
 from .variables import ClusterVariables, connection_of
 
 # These streams are missing with everything that their backup holds.
 _MISSING = ("failed", "unreachable")
-#: These errors say that there are no backups. After any other, nobody knows.
-NO_BACKUPS = ("path_not_found", "path_not_backup", "set_not_found")
 
 
 class Extent(t.TypedDict, total=False):
@@ -112,12 +110,6 @@ def held_notes(own: ClusterVariables, decision: BaseDecision) -> list[Output]:
     """Where the notes about held streams go. An account without backups has nothing to hold streams for."""
     names = map(account_directory_name, decision["directories"].values())
     return [Output(f"{own['repository']}/{name}", "repository", if_exists=True) for name in names]
-
-
-def unreadable(result: Result) -> str:
-    """The message of a module that could not read the backups or the streams; empty if it could, or there are none."""
-    failed = has_failed(result) and result.get("error") not in NO_BACKUPS and "streams" not in result
-    return sentence_of(result) if failed else ""
 
 
 def need_store(ask: Ask, own: ClusterVariables) -> bool:

@@ -13,13 +13,15 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 
-from ..report import Json
+from ..report import Json, sentence_of
 from .accounts import age_of, directories, directory_ids, index_of, stored_id
 from .facts import ClusterFacts
-from .modules import BACKUP_INFO, INFO, Ask, checked, ran
-from .results import Backup, Backups, BackupSet, Drill, Transfer
+from .modules import BACKUP_INFO, INFO, Ask, checked, has_failed, ran
+from .results import Backup, Backups, BackupSet, Drill, Result, Transfer
 from .variables import BaseVariables, ClusterVariables
 
+#: These errors say that there are no backups. After any other, nobody knows.
+NO_BACKUPS = ("path_not_found", "path_not_backup", "set_not_found")
 # Directories outside of finished sets.
 _NO_SET = ("unfinished", "foreign")
 # Reasons with figures differ for each stream.
@@ -52,6 +54,12 @@ def stored_backups(ask: Ask, own: BaseVariables) -> Backups:
         BACKUP_INFO,
         {"path": own["repository"], "newest_only": True, **({"set": "latest"} if options else {}), **options},
     )
+
+
+def unreadable(result: Result) -> str:
+    """The message of a module that could not read the backups or the streams; empty if it could, or there are none."""
+    failed = has_failed(result) and result.get("error") not in NO_BACKUPS and "streams" not in result
+    return sentence_of(result) if failed else ""
 
 
 def check_repository(verb: str, own: BaseVariables) -> None:

@@ -29,9 +29,8 @@ from ..report import (
 from . import drafts, verdict
 from .accounts import age_of, directory_ids
 from .facts import BaseDecision, BaseFacts, Output
-from .loss import unreadable
 from .modules import INFO, Ask, checked, has_failed, ran
-from .repository import store_options, stored_backups
+from .repository import store_options, stored_backups, unreadable
 from .results import Info, Missing, MovedStream, PromotedStream, Result, Takeover
 from .variables import BaseVariables
 
