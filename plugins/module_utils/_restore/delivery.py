@@ -182,7 +182,7 @@ class Delivery:
         js, mirror = self._js, self.config.get("mirror")
         own = [(one.source, one.seq) for one in self._positions if one.proven and _keeps_consumers(one)]
         for entry, copied in [*own, *([(mirror, self.backup.up_to)] if mirror else [])]:
-            if js.line.resets_consumers and is_local(entry, str(js.connection.info.get("domain") or "")):
+            if js.line.resets_consumers and is_local(entry, js.own_domain):
                 await move_own_consumer(js, self._name, entry, copied)
         # Under another name, it would move the consumer of the stream that was backed up.
         if js.line.resets_consumers and self._name == self.backup.config.get("name"):
@@ -223,9 +223,8 @@ class Delivery:
         await holders.end_pauses(self._js, info)
 
     async def _move_users_consumers(self) -> None:
-        domain = str(self._js.connection.info.get("domain") or "")
         for one in self._through_consumers:
-            if is_local(one.source, domain) and not await pass_copied(self._js, one):
+            if is_local(one.source, self._js.own_domain) and not await pass_copied(self._js, one):
                 origin = one.source["name"]
                 text = (
                     f"messages from {origin} may be sourced twice, because the source consumer could not be "

@@ -15,6 +15,7 @@ from integration import rounds
 from servers import Options, Server, oracle, wait_for
 from servers.fixtures import MakeCluster
 from servers.server import Endpoint
+from servers.sites import Sites
 
 BOTH = ["newest", pytest.param("2.12.15", marks=pytest.mark.slow)]
 create = rounds.create_stream
@@ -271,3 +272,22 @@ def test_a_copy_that_has_dropped_its_messages_is_named_before_2_15(tmp_path: Pat
         wait_for(lambda: oracle.stream_info(old, "COPY")["state"]["last_seq"] == 3, 60, "three copies")
         result = rounds.restore_stream(old, tmp_path / "ORIGIN", on_conflict="replace")
         assert "sequence 3" in rounds.warned(result, "origin_went_back", cause="may_miss", stream="COPY", last_seq=3)[0]
+
+
+@pytest.mark.parametrize("through", ["origin", "standby"])
+def test_an_origin_in_another_domain_is_not_taken_for_a_local_stream(server_version, tmp_path, through):
+    """The mirror is in domain B. Which server the client connects to must make no difference."""
+    with Sites(server_version) as sites:
+        rounds.create_stream(sites.origin, "S")
+        rounds.create_stream(sites.standby, "S", subjects=["unrelated"])
+        rounds.create_stream(sites.standby, "COPY", mirror={"name": "S", "external": {"api": "$JS.A.API"}})
+        rounds.publish(sites.origin, "S.a", b"1", b"2")
+        rounds.wait_messages(sites.standby, "COPY", 2)
+        rounds.backup_account(sites.standby, tmp_path / "APP")
+        rounds.delete_all(sites.standby)
+        result = rounds.restore_account(getattr(sites, through), tmp_path / "APP", domain="B")
+        assert rounds.warned(result, "origin_went_back") == []
+        rounds.publish(sites.origin, "S.a", b"3")
+        rounds.wait_messages(sites.standby, "COPY", 3)
+        again = rounds.restore_account(getattr(sites, through), tmp_path / "APP", domain="B")
+        assert set(rounds.statuses(again).values()) == {"unchanged"}

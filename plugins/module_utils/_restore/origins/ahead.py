@@ -36,13 +36,12 @@ async def origin_differences(
     """
     differences: list[str] = []
     notes: list[Note] = []
-    domain = str(js.connection.info.get("domain") or "")
     mirror = info.config.get("mirror")
     for entry in entries(info.config):
         name = str(entry.get("name", ""))
         if name == info.name:
             continue
-        if not is_local(entry, domain):
+        if not is_local(entry, js.own_domain):
             notes.append(
                 Note(
                     "not_compared",
@@ -67,7 +66,7 @@ def notes_on_lead(js: JetStream, info: StreamInfo, last: int, gone_back: t.Mappi
     """
     mirror = info.config.get("mirror") or {}
     end = gone_back.get(str(mirror.get("name")), last)
-    if end >= last or not is_local(mirror, str(js.connection.info.get("domain") or "")):
+    if end >= last or not is_local(mirror, js.own_domain):
         return []
     text = (
         f"stream {info.name}: the backup mirrors {mirror['name']} up to sequence {last}, but the restored "
