@@ -328,6 +328,8 @@ vanished:
         - V(unknown) means that the stream was recreated or restored, and no message is left that shows which.
         - V(unreadable) means that the server has dropped messages that were corrupt on its disk.
         - V(purged) means that a purge looks the same. Such a set is protected for 30 days.
+        - V(restored) means that the stream has its messages again, but this run did not back it up. The set is
+          protected until a run does.
       type: str
       version_added: 1.4.0
     on_conflict:

@@ -35,7 +35,7 @@ from .._repository.local.sets import (
     set_name,
 )
 from .._repository.local.stream_directory import directory_of
-from .._repository.local.vanished import known_kind, loss_notes, unconfirmed, vanished_streams
+from .._repository.local.vanished import RESTORED, known_kind, loss_notes, unconfirmed, vanished_streams
 from .._repository.manifest import Manifest, load_manifest
 from .._repository.prune import UNVERIFIED, before_suspects
 from .._repository.repository import Repository
@@ -88,6 +88,8 @@ class SetBackup(AccountBackup):
         self._vanished: dict[str, Vanished] = {}
         #: Streams, each with a set whose messages it has although its state alone does not show that.
         self._recovered: set[tuple[str, str]] = set()
+        #: The same for streams that this run has not backed up. Their sets stay protected.
+        self._restored: set[tuple[str, str]] = set()
         #: For the vanished streams that exist: the value of on_conflict that brings their messages back.
         self.advice: dict[str, str] = {}
         self._writer = writer or repository.writer(check=check, given_up=given_up)
@@ -105,7 +107,9 @@ class SetBackup(AccountBackup):
     @property
     def vanished(self) -> dict[str, Vanished]:
         """After the run: streams that are gone or went back since an earlier set, and that nobody has given up."""
-        return {name: one for name, one in {**self._inherited, **self._vanished}.items() if not one.given_up}
+        found = {name: one for name, one in {**self._inherited, **self._vanished}.items() if not one.given_up}
+        restored = (name for name, one in found.items() if all((name, each) in self._restored for each in one.sets))
+        return {**found, **{name: dataclasses.replace(found[name], cause=RESTORED) for name in restored}}
 
     async def run(self) -> tuple[list[StreamResult], list[Note]]:
         """Back up every selected stream; see `AccountBackup.run`. Raises StoreError too."""
@@ -287,8 +291,7 @@ class SetBackup(AccountBackup):
             is_saved = result is not None and result.status not in ("failed", "skipped")
             # A stream can go back between the list and its transfer. Then the new backup shows it.
             now = result.manifest if result and result.changed and result.manifest else listed.get(name)
-            # Until the stream is backed up again, a protected set has the only backup of restored messages.
-            known = dict.fromkeys(gone.sets, known_kind(gone)) if gone and (is_saved or now is None) else {}
+            known = dict.fromkeys(gone.sets, known_kind(gone)) if gone else {}
             sets: dict[str, Kind | None] = {**known}
             is_new = previous and name in kept and not (gone and previous.name in gone.sets)
             if previous and is_new and (gone or result is None or may_have_lost(result)):
@@ -298,6 +301,10 @@ class SetBackup(AccountBackup):
             for one, kind in sets.items():
                 async with slots:
                     verdict = await self._verdict(name, one, now, logs, kind, result if is_saved else None)
+                if one in known and now and not is_saved:
+                    # Until the stream is backed up again, a protected set has the only backup of restored messages.
+                    self._restored.update([(name, one)] if verdict and not verdict.is_loss else [])
+                    continue
                 # For a mirror or a sealed stream, the only repair is to replace what it had since the loss.
                 is_repair = verdict and not (kind or verdict.was_mergeable) and self._is_recovered(name, known)
                 if verdict and not is_repair:
@@ -310,7 +317,7 @@ class SetBackup(AccountBackup):
         self.advice = {
             name: advised(listed[name].state, listed[name].config, several=bool(one.others))
             for name, one in self.vanished.items()
-            if name in listed
+            if name in listed and one.cause != RESTORED
         }
         return loss_notes(self.vanished)
 
@@ -365,8 +372,9 @@ class SetBackup(AccountBackup):
             if now is None:
                 return judge(state_of(manifest), None, Evidence(time_ns(self._moment)))
             is_purged = saved is not None and any(note.kind == "stream_purged" for note in saved.warnings)
-            always = [*([Question.END] if saved else ()), *([Question.KEYS] if is_purged else ())]
-            always += [Question.ABSENT] if saved and not self._is_interval else []
+            may_clear = saved is not None or known is not None
+            always = [*([Question.END] if may_clear else ()), *([Question.KEYS] if is_purged else ())]
+            always += [Question.ABSENT] if may_clear and not self._is_interval else []
             # The plan has looked into a purge. Doing that again matters only if it may protect the set.
             for_purges = is_purged or (known is not None and not self._is_interval)
             log = logs.merges(stream)

@@ -493,7 +493,7 @@ def _draft(facts: Facts) -> Draft:
     for run in facts.get("runs") or ():
         name, done, pruned = run["account"], run["backup"], ran(run.get("pruned"))
         changed |= bool(done.get("changed")) or bool(pruned.get("changed"))
-        for one in done.get("vanished") or ():
+        for one in (one for one in done.get("vanished") or () if one.get("cause") != "restored"):
             gone[f"{name} > {one['stream']}"] = _protected(done["path"], one)
             if one.get("exists"):
                 back[f"{name} > {one['stream']}"] = one.get("on_conflict", "replace")

@@ -221,6 +221,15 @@ def test_restored_messages_need_a_new_backup_first(make_server, tmp_path):
     assert not loss.backup()
 
 
+@pytest.mark.parametrize("is_whole", [False, True])
+def test_a_backup_of_other_streams_tells_a_restored_stream_from_a_lost_one(make_server, tmp_path, is_whole):
+    loss = Loss(make_server(), tmp_path, {})
+    assert loss.backup()
+    loss.merge(**({} if is_whole else {"since": "91"}))
+    (entry,) = rounds.backup_account(loss.server, loss.account, sets=True, exclude=["ORDERS"])["vanished"]
+    assert (entry.get("cause") == "restored", "on_conflict" not in entry) == (is_whole, is_whole)
+
+
 def test_a_purge_after_a_complete_restore_is_no_loss(make_server, tmp_path):
     loss = Loss(make_server(), tmp_path, {})
     loss.new_host()

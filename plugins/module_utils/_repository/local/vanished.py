@@ -21,6 +21,8 @@ from .sets import BackupSet
 
 #: Verdicts by stream and set.
 Verdicts = t.Mapping[tuple[str, str], Verdict]
+#: The cause in a result, never in a set, if a stream has its messages again and no backup of them.
+RESTORED = "restored"
 # A purge can be deliberate. So one that may be a loss in disguise protects its set only for this long.
 _PURGE_KEPT = 30 * 86400 * SECOND
 # The causes of an entry, the least serious first. A certain loss has none.
@@ -188,6 +190,9 @@ def _loss_note(name: str, gone: Vanished) -> Note:
     if not gone.exists:
         text = f"stream {name} no longer exists, or its server cannot load it. Its last backup is {kept} you accept "
         return Note("stream_deleted", text + "the loss with given_up.", cause="set_kept", stream=name)
+    if gone.cause == RESTORED:
+        text = f"stream {name} has its messages again, but this run did not back it up. Its earlier backup is {kept} "
+        return Note("stream_went_back", text + "the stream is backed up.", cause="restored", stream=name)
     ending = "you restore them or accept the loss with given_up."
     if gone.cause == PURGED:
         end = moment(format_time(parse_ns(gone.latest) + _PURGE_KEPT))

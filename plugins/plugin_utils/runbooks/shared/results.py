@@ -525,6 +525,7 @@ class Vanished(t.TypedDict, total=False):
     set: str
     others: list[str]
     exists: bool
+    cause: str
     on_conflict: str
 
 
