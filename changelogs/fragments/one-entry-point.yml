@@ -26,3 +26,12 @@ bugfixes:
     still has its finished jobs.
   - restore - the warning about a mirror that is ahead of its origin says if the server, before 2.12.9, will damage it.
   - jetstream_cluster_info - a consumer that keeps up with a busy stream no longer causes ``consumer_ahead_of_stream``.
+  - >-
+    restore role - if ``restore_streams`` names a stream that was lost before the newest backup, the refusal has the
+    command that restores it from the older set. It used to suggest a stream with a similar name.
+  - >-
+    jetstream_account_backup - a restored stream that the run does not select is no longer said to have lost messages.
+    Its entry in ``vanished`` has the cause ``restored`` until a run backs it up.
+  - >-
+    restore - through a server of another JetStream domain, the origin of a mirror is no longer confused with a local
+    stream of the same name.

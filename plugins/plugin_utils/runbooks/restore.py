@@ -16,6 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.text impor
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.accounts import AccountIndex
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, sentence_of
 from .shared import comparison, drafts, given_up, open_losses, resets, restoring, saved_state, strays, verdict
@@ -82,7 +83,11 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
         # An empty value would hide the environment variable of the module.
         options["safety_path"] = own["safety_path"]
     facts["saved_in"] = strays.place(own)
-    decision = restoring.preview(ask, own, facts, decide, {**options, **facts["options"]})
+    try:
+        decision = restoring.preview(ask, own, facts, decide, {**options, **facts["options"]})
+    except InputError:
+        _refuse_lost_streams(ask, own, facts)
+        raise
     if own["consumers"]:
         return decision
     state, unusable = saved_state.read_if_usable(ask, own) if decision["plan"] else ({}, "")
@@ -90,18 +95,33 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     if unusable:
         text = f"Cannot check for configuration changes since the backup. {unusable}"
         facts["reverted"] = details([Note("not_compared", text, cause="saved_state")])
-    is_newest_in_place = not (restoring.is_explicit(facts) or own["stream_name"] or own["into"] or own["as_of"])
     # A restore with work to do does not wait for this.
-    if is_newest_in_place and (own["check_mode"] or not decision["plan"]):
-        _add_earlier_losses(ask, own, facts)
+    if _is_newest_in_place(own, facts) and (own["check_mode"] or not decision["plan"]):
+        _add_earlier_losses(ask, own, facts, (one["source"] for one in facts.get("previews", ())))
     return decision
 
 
-def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts) -> None:
+def _is_newest_in_place(own: Variables, facts: Facts) -> bool:
+    return not (restoring.is_explicit(facts) or own["stream_name"] or own["into"] or own["as_of"])
+
+
+def _refuse_lost_streams(ask: Ask, own: Variables, facts: Facts) -> None:
+    """Raise InputError if a named stream was lost before the newest set. It must not be taken for a typing error."""
+    infos = facts["infos"]["results"] if "infos" in facts else []
+    missing = Selector({one["stream"] for info in infos for one in info.get("backups") or ()}, own["streams"]).missing
+    if not (infos and missing and _is_newest_in_place(own, facts)) or any(map(has_failed, infos)):
+        return
+    sources: list[Source] = [{**one, "set": restoring.set_of(info)} for one, info in zip(facts["sources"], infos)]
+    _add_earlier_losses(ask, {**own, "streams": list(missing)}, facts, sources)
+    if names := listing(dict.fromkeys(one["objects"][0] for one in facts["earlier_losses"]), 4):
+        raise InputError(f"Nothing was changed: the newest backup set was taken after the loss of {names}.")
+
+
+def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts, sources: t.Iterable[Source]) -> None:
     """Find the messages that the newest set cannot return, because it was taken after their loss."""
     compare = open_losses.comparer(ask, own)
     facts.update({"earlier_losses": [], "unsearched": [], "unproven": {}, "unloadable": [], "left_out": []})
-    for source in (one["source"] for one in facts.get("previews", ())):
+    for source in sources:
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         path = f"{own['repository']}/{account_directory_name(source['account'])}"
         found = compare(path, login)
@@ -345,7 +365,7 @@ def conclude(facts: Facts) -> Draft:
         astray = [one for run in shown for one in run["result"].get("stray_copies") or ()]
         repairs = strays.repairs(one for run in shown for one in run["result"].get("unloadable_streams") or ())
         report["next"] = [*strays.steps(astray, str(facts.get("saved_in"))), *repairs] or report["next"]
-        report["next"] = report["next"] or _after_conflicts(shown, again)
+        report["next"] = report["next"] or (_after_conflicts(shown, again) if shown else _after_losses(facts, again))
         report["failure"] = facts.get("failure") or restoring.describe_failures(runs)
         return restoring.close(report, facts, runs)
     if check and plan and decision["confirmed"]:
@@ -376,6 +396,17 @@ def conclude(facts: Facts) -> Draft:
     if plan:
         report["sentence"] += restoring.describe_lacking(restoring.lacking(shown)) + restoring.describe_skipped(rows)
     return _with_earlier_losses(restoring.close(report, facts, shown), facts)
+
+
+def _after_losses(facts: Facts, again: Json) -> list[str]:
+    """The commands after `_refuse_lost_streams`: older sets for those streams, and the newest set for the others."""
+    losses = facts.get("earlier_losses")
+    if not losses:
+        return []
+    lost = {one["objects"][0].rpartition(" > ")[2] for one in losses}
+    others = [one for one in facts["streams"] if one not in lost]
+    newest = [commands.run("restore", {**again, "restore_streams": others})] if others else []
+    return ["# Restore each stream from its last backup:", *comparison.restores_for(losses), *newest]
 
 
 def _after_conflicts(previews: t.Sequence[RestoreRun], again: Json) -> list[str]:

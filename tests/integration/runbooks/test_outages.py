@@ -205,6 +205,28 @@ def test_a_deleted_stream(server, books):
     is_clean(books)
 
 
+@pytest.mark.parametrize("in_store", [False, True])
+def test_a_stream_that_was_deleted_before_the_newest_backup(server, tmp_path, in_store):
+    (tmp_path / "store").mkdir()
+    store = {"jetstream_repository": (tmp_path / "store").as_uri()} if in_store else {}
+    books = Runbooks(server, tmp_path, **store)
+    # A spelling correction would suggest this stream.
+    create(server, "ORDERS2")
+    before = contents(server)
+    assert books.run("backup").code == 0
+    oracle.ask(server, "STREAM.DELETE.ORDERS")
+    assert books.run("backup").code == 0
+    oracle.ask(server, "STREAM.DELETE.ORDERS2")
+    refused = books.run("restore", restore_streams=["ORDERS", "ORDERS2"])
+    assert refused.report["outcome"] == "refused"
+    follow(books, refused)
+    assert (contents(server), contents(server, "ORDERS2")) == (before, [])
+
+    others = books.run("backup", backup_streams=["APP > ORDERS2"])
+    assert rounds.warned(others.report, "stream_went_back", cause="restored", stream="ORDERS"), others.output
+    assert ("lost" in others.report["sentence"], next_lines(others)) == (False, [])
+
+
 def test_a_purge_before_later_backups_and_messages(server, books):
     before = contents(server)
     assert books.run("backup").code == 0
