@@ -11,7 +11,7 @@ import typing as t
 
 from .._base.text import count
 from .errors import NO_TIER
-from .model import Json, StreamInfo
+from .model import Json, StreamInfo, replicas_of
 from .release_lines import Line
 
 _KINDS = {"memory": ("memory", 10028), "file": ("storage", 10047)}
@@ -54,11 +54,6 @@ class Need:
         """The bytes that must be free of reservations while a stream is restored with this configuration."""
         own = reserved_by(config) or 1
         return own + self.tar if self.format == "V1" else max(own, self.bytes)
-
-
-def replicas_of(config: Json) -> int:
-    """Return the number of replicas in a configuration."""
-    return max(int(config.get("num_replicas") or 1), 1)
 
 
 def tiers_of(account: Json) -> set[int]:

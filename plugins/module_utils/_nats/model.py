@@ -37,6 +37,11 @@ def removes_messages(config: t.Mapping[str, t.Any]) -> bool:
     return is_queue(config) or any(int(config.get(name) or 0) > 0 for name in limits)
 
 
+def replicas_of(config: t.Mapping[str, t.Any]) -> int:
+    """Return the number of replicas in a configuration."""
+    return max(int(config.get("num_replicas") or 1), 1)
+
+
 def is_local(entry: t.Mapping[str, t.Any], domain: str) -> bool:
     """Whether an origin is in the same account. An external one can be, if it names our own domain."""
     external = entry.get("external") or {}

@@ -14,6 +14,8 @@ import enum
 import re
 import typing as t
 
+from .model import replicas_of
+
 Version = tuple[int, int, int]
 
 
@@ -321,7 +323,7 @@ class Line:
 
     def rewinds(self, config: t.Mapping[str, t.Any]) -> bool:
         """An R1 mirror that reconnects to a shorter origin takes on its last sequence, and hides later messages."""
-        is_r1_mirror = bool(config.get("mirror")) and int(config.get("num_replicas") or 1) == 1
+        is_r1_mirror = bool(config.get("mirror")) and replicas_of(config) == 1
         return is_r1_mirror and not self._has((2, 12, 9), (2, 14, 0))
 
     @property

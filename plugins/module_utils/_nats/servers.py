@@ -17,11 +17,10 @@ import typing as t
 
 from .._base.shapes import parse_json
 from .._base.waiting import within
-from .account_limits import replicas_of
 from .answers import placement_obstacle
 from .connection import Connection
 from .errors import ConnectionLostError, NatsError
-from .model import Json, StreamInfo
+from .model import Json, StreamInfo, replicas_of
 from .release_lines import Line, Version, oldest_with_api_level, parse_version
 from .replicas import group_view
 

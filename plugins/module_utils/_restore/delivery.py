@@ -25,11 +25,10 @@ from .._base.text import count
 from .._base.text import sequences as sequences_text
 from .._base.threads import in_thread
 from .._base.times import format_ns
-from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.fence import FENCED, fence_pause
 from .._nats.metadata import has_note
-from .._nats.model import Json, StreamInfo, is_local, is_queue
+from .._nats.model import Json, StreamInfo, is_local, is_queue, replicas_of
 from .._nats.subjects import takes
 from .._nats.unfinished import application_consumer
 from .._repository.checks.backup import Backup

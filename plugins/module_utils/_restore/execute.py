@@ -13,10 +13,9 @@ import time
 
 from .._base.notes import Note
 from .._base.progress import meter
-from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, RequestTimeoutError
-from .._nats.model import Json, StreamInfo, StreamState
+from .._nats.model import Json, StreamInfo, StreamState, replicas_of
 from .._nats.shapes import STREAM, read_answer
 from .._nats.unfinished import HOLD
 from .._repository.checks import compare

@@ -19,12 +19,11 @@ import shlex
 import typing as t
 
 from .._base.notes import Note
-from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.connect import connect_once
 from .._nats.connection import Connection
 from .._nats.errors import NatsError
-from .._nats.model import Json, StreamInfo
+from .._nats.model import Json, StreamInfo, replicas_of
 from .._repository.manifest import Manifest
 
 

@@ -11,9 +11,10 @@ import dataclasses
 
 from .._base.progress import meter
 from .._base.waiting import Deadline
-from .._nats.account_limits import replicas_of, reserved_by
+from .._nats.account_limits import reserved_by
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, NatsError
+from .._nats.model import replicas_of
 from .._nats.release_lines import WITHOUT_V2, ServerText
 from .._nats.servers import UNTIL_OFFLINE
 from .._nats.space import NO_PEERS, STALE_STATS, is_stale, lacks_ha_assets, lacks_space

@@ -12,9 +12,9 @@ import time
 import typing as t
 
 from .._base.changes import tracker
-from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
+from .._nats.model import replicas_of
 from .._nats.stream_shapes import wrong_in_config
 from .._repository.errors import ConflictError, RestoreError, VerificationError
 from .._repository.expiry import Expiry

@@ -24,10 +24,9 @@ from .._base.paths import account_directory_name
 from .._base.progress import meter
 from .._base.text import size
 from .._base.threads import in_thread
-from .._nats.account_limits import replicas_of
 from .._nats.errors import ApiError
 from .._nats.listing import with_consumers
-from .._nats.model import Json
+from .._nats.model import Json, replicas_of
 from .._nats.options import make_options
 from .._nats.release_lines import ServerText
 from .._nats.session import Session

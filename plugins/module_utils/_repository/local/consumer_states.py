@@ -17,8 +17,7 @@ import functools
 import typing as t
 
 from ..._base.text import listing
-from ..._nats.account_limits import replicas_of
-from ..._nats.model import Json, StoredMessage, is_queue
+from ..._nats.model import Json, StoredMessage, is_queue, replicas_of
 from ..._nats.normal import consumer_changes
 from ..._nats.subjects import takes
 from ..._nats.unfinished import application_consumer

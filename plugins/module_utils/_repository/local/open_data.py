@@ -15,8 +15,7 @@ import typing as t
 from ..._base.files import DATA, UnreadableError, open_descriptor
 from ..._base.progress import meter
 from ..._base.threads import in_thread
-from ..._nats.account_limits import replicas_of
-from ..._nats.model import Json
+from ..._nats.model import Json, replicas_of
 from ..._snapshot.rewrite.edits import Edit, with_replicas
 from ..checks.backup import Backup, DeferredDigest
 from ..checks.files import wrong_digest

@@ -13,10 +13,9 @@ from __future__ import annotations
 import contextlib
 
 from ..._base.waiting import Deadline
-from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import CONSUMER_NOT_FOUND, PermissionDeniedError, RequestTimeoutError, or_none
-from ..._nats.model import Json, is_queue
+from ..._nats.model import Json, is_queue, replicas_of
 from ..._nats.servers import UNTIL_OFFLINE
 
 

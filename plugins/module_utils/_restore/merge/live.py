@@ -14,9 +14,8 @@ import typing as t
 from ..._backup.options import BackupOptions
 from ..._backup.stream import backup_stream
 from ..._base.threads import in_thread, to_its_end
-from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, replicas_of
 from ..._nats.unfinished import accepts_publishers, unfenced
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect

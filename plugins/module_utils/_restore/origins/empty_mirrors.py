@@ -19,9 +19,8 @@ from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.times import SECOND
 from ..._base.waiting import until
-from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
-from ..._nats.model import StreamInfo
+from ..._nats.model import StreamInfo, replicas_of
 from ..._nats.replicas import group_view
 from ..model import Target
 from .followers import RECONNECT, UNSEEN, reads_here

@@ -17,10 +17,9 @@ import dataclasses
 import heapq
 import typing as t
 
-from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
-from ..._nats.model import Json, StreamInfo, StreamState, is_queue
+from ..._nats.model import Json, StreamInfo, StreamState, is_queue, replicas_of
 from ..._nats.search import last_before
 from ..._nats.subjects import filters_of
 from ..._repository.checks.backup import Backup

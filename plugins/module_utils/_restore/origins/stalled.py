@@ -12,10 +12,9 @@ import time
 from ..._base.progress import meter
 from ..._base.times import SECOND
 from ..._base.waiting import until
-from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
-from ..._nats.model import ELECTION_ROUND, SILENT_ORIGIN, StreamInfo
+from ..._nats.model import ELECTION_ROUND, SILENT_ORIGIN, StreamInfo, replicas_of
 from .sources import entries
 
 _ELECTION, _PAUSE = 2 * ELECTION_ROUND, 0.2

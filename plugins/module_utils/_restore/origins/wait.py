@@ -15,7 +15,6 @@ from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.text import is_or_are, listing
 from ..._base.waiting import retried, until
-from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import (
     ConnectionLostError,
@@ -24,7 +23,7 @@ from ..._nats.errors import (
     NoRespondersError,
     RequestTimeoutError,
 )
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, replicas_of
 from ..._nats.replicas import SECOND_REQUEST, PeerView, group_view, why_not_replicated
 from .stalled import resume_copying
 

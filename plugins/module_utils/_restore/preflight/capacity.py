@@ -16,14 +16,13 @@ from ..._nats.account_limits import (
     Refusal,
     for_snapshot,
     in_memory,
-    replicas_of,
     reserved_by,
     reserved_like,
     unlisted_bytes,
 )
 from ..._nats.api import JetStream
 from ..._nats.hops import is_far
-from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
+from ..._nats.model import ConsumerInfo, Json, StreamInfo, StreamState, replicas_of
 from ..._nats.space import NO_PEERS, STALE_STATS
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord

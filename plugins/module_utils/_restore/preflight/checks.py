@@ -13,10 +13,10 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.text import count
 from ..._nats import known_fields
-from ..._nats.account_limits import Allowance, replicas_of
+from ..._nats.account_limits import Allowance
 from ..._nats.api import JetStream
 from ..._nats.hops import is_far
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, replicas_of
 from ..._nats.own_subjects import spellings
 from ..._nats.servers import PING, Server, ping
 from ..._nats.stream_shapes import wrong_in_config

@@ -16,10 +16,10 @@ import uuid
 from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._base.times import SECOND
-from ..._nats.account_limits import Allowance, replicas_of
+from ..._nats.account_limits import Allowance
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
-from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.model import ConsumerInfo, Json, StreamInfo, replicas_of
 from ..._nats.release_lines import CONSUMER_LIMIT, Line
 from ..._nats.subjects import covers, filters_of, overlaps
 from ..._repository.checks.backup import Backup

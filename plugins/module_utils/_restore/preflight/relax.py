@@ -9,10 +9,10 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 
-from ..._nats.account_limits import Need, replicas_of, reserved_by
+from ..._nats.account_limits import Need, reserved_by
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
-from ..._nats.model import BUCKETS, Json, Listing, StreamInfo
+from ..._nats.model import BUCKETS, Json, Listing, StreamInfo, replicas_of
 from ..._nats.release_lines import Line, ServerText
 from ..._nats.subjects import may_publish, overlaps
 from ..._nats.unfinished import HOLD

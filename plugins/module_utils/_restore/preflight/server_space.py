@@ -10,11 +10,11 @@ is impossible for another reason, and its error says which check has failed.
 
 from __future__ import annotations
 
-from ..._nats.account_limits import replicas_of, reserved_by
+from ..._nats.account_limits import reserved_by
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.hops import is_far
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, replicas_of
 from ..._nats.space import FULL, NO_PEERS
 from ..._nats.subjects import may_publish
 from ..live.configuration import before_sealing

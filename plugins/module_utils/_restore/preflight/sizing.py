@@ -16,8 +16,8 @@ import json
 import typing as t
 
 from ..._base.times import ZERO
-from ..._nats.account_limits import Need, replicas_of, reserved_by
-from ..._nats.model import ConsumerInfo, Json, StreamState
+from ..._nats.account_limits import Need, reserved_by
+from ..._nats.model import ConsumerInfo, Json, StreamState, replicas_of
 from ..._nats.release_lines import Line
 from ..._repository.manifest import ConsumerRecord
 from .relax import Requests

@@ -16,11 +16,11 @@ import json
 import time
 import weakref
 
-from ..._nats.account_limits import replicas_of, reserved_by
+from ..._nats.account_limits import reserved_by
 from ..._nats.api import JetStream
 from ..._nats.connection import Connection
 from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
-from ..._nats.model import Json
+from ..._nats.model import Json, replicas_of
 from ..._repository.checks.compare import MARKER
 from ..._snapshot.codec.s2 import encode_stored, stored_frames
 from ..._snapshot.v2.reader import MAGIC, STATE_NAME, write_entry

@@ -18,11 +18,11 @@ import typing as t
 
 from ..._base.progress import meter
 from ..._base.waiting import Deadline
-from ..._nats.account_limits import replicas_of, reserved_by, reserved_like
+from ..._nats.account_limits import reserved_by, reserved_like
 from ..._nats.api import JetStream
 from ..._nats.errors import STREAM_OFFLINE, ApiError, PermissionDeniedError, RequestTimeoutError, placement_remedy
 from ..._nats.hops import chunk_size
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, replicas_of
 from ..._nats.servers import UNTIL_OFFLINE
 from ..._nats.shapes import read_answer
 from ..._nats.space import FULL, NO_PEERS, NO_RESOURCES, STALE_STATS, is_stale, lacks_ha_assets, lacks_space

@@ -15,13 +15,12 @@ import dataclasses
 import typing as t
 
 from ..._base.times import format_ns
-from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.definition import ConsumerDefinition, Definition, is_permanent
 from ..._nats.errors import ApiError, RequestTimeoutError
 from ..._nats.fence import FENCED, fenced_config, noted_positions
 from ..._nats.metadata import has_note, with_note, without_note
-from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.model import ConsumerInfo, Json, StreamInfo, replicas_of
 from ..._nats.offline import assigned_consumers, assigned_stream
 from ..._nats.pages import read_names
 from ..._nats.unfinished import application_config, application_consumer

@@ -17,11 +17,10 @@ from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.threads import to_its_end
 from ..._base.waiting import retried, until
-from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.definition import Definition
 from ..._nats.errors import STREAM_OFFLINE, ApiError, NatsError, RequestTimeoutError
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, replicas_of
 from ..._nats.offline import is_generated
 from ..._nats.own_subjects import spellings
 from ..._repository.checks.backup import inspect

@@ -19,8 +19,7 @@ from array import array
 from ..._base.notes import Note
 from ..._base.text import count, listing
 from ..._cluster.findings.finding import CRITICAL, INFO, WARNING, Finding
-from ..._nats.account_limits import replicas_of
-from ..._nats.model import ConsumerInfo, Json, StoredMessage, StreamInfo
+from ..._nats.model import ConsumerInfo, Json, StoredMessage, StreamInfo, replicas_of
 from ..._nats.release_lines import Line
 from ..._nats.subjects import covers, filters_of, overlaps, takes
 from ..._repository.checks.compare import may_give_up
