@@ -10,10 +10,12 @@ from typing import Any
 
 import pytest
 
+from integration import rounds
 from integration.cluster import kit
 from integration.runbook import Runbooks
+from integration.runbooks import test_outages as outages
 from integration.runbooks.test_account_names import TEAM, ident, ok, runbooks
-from servers import wait_for
+from servers import oracle, wait_for
 from servers.config import User
 
 CALLED = pytest.mark.parametrize("called", ["name", "id", "label"])
@@ -109,3 +111,22 @@ def test_cluster_loss(make_cluster: Any, apps: list[kit.App], tmp_path: Path, ca
     done = ok(team.books().run("cluster_loss", cluster_loss_confirm="C1")).report
     assert done["outcome"] == "done", done
     team.whole()
+
+
+@CALLED
+def test_assess_leads_to_a_position_and_to_a_mirror(make_server, tmp_path, called):
+    server = make_server(auth="jwt", tls="mutual", users=(User("app", TEAM),))
+    name = {"name": TEAM, "id": ident(server, "app"), "label": "tenant-7"}[called]
+    books = runbooks(server, tmp_path, {"app": name})
+    outages.with_orders(server)
+    outages.create(server, "EVENTS", subjects=["events"])
+    outages.add_consumer(server, "EVENTS", "reader")
+    outages.publish(server, range(5), "events")
+    rounds.take(server, "EVENTS", "reader", 3)
+    before = outages.mirrored(server, books)
+    for request in ("CONSUMER.DELETE.EVENTS.reader", "STREAM.DELETE.ORDERS"):
+        oracle.ask(server, request)
+    outages.add_consumer(server, "EVENTS", "reader")
+    outages.follow(books, outages.assess(books))
+    assert outages.contents(server) == before
+    assert oracle.consumers(server, "EVENTS")["reader"]["num_pending"] == 2
