@@ -35,3 +35,4 @@ bugfixes:
   - >-
     restore - through a server of another JetStream domain, the origin of a mirror is no longer confused with a local
     stream of the same name.
+  - jetstream_backup_merge - a run without changes also removes the lock and staging directory of a killed run.

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import os
 import typing as t
@@ -21,10 +22,18 @@ from .._base.times import format_ns
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.checks.backup import Backup
-from .._repository.errors import PathError
+from .._repository.errors import LockedError, PathError
 from .._repository.local.as_of import as_of
 from .._repository.local.chain import chained
-from .._repository.local.directory import Staging, check_directory_path, looks_like_backup, normal_path, os_errors
+from .._repository.local.directory import (
+    Staging,
+    check_directory_path,
+    clear_interrupted,
+    interrupted_below,
+    looks_like_backup,
+    normal_path,
+    os_errors,
+)
 from .._repository.local.merge import Merged, Wanted, identified, mark_of, merge, stored_mark
 from .._repository.local.new_set import link_stream
 from .._repository.local.sets import choose, held_backup, in_ns, listed_sets
@@ -72,6 +81,10 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
                 f"dest {dest} already contains other data. Remove it, or choose another directory.",
                 error="path_not_backup",
             )
+        # A run may have been killed after it had published the result. That result is good in any case.
+        with contextlib.suppress(LockedError, PathError):
+            if not context.check_mode and os.path.basename(dest) in interrupted_below(os.path.dirname(dest)):
+                clear_interrupted(dest)
         values["streams"] = [
             _json(name, directory[name], "unchanged", one, there[name]) for name, one, _backup in wanted
         ]

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from chaos.driver import kill_at
 from integration import rounds
 from integration.expect import data_of, fails, flip, tree, works
 from integration.history import History, make_history
@@ -54,6 +55,17 @@ def test_one_stream_for_servers_of_every_version(history: History, nats_cli: Cli
     with Server(Options(version="2.10.29")) as old:
         nats_cli.run(old, "stream", "restore", tmp_path / "one")
         assert oracle.picture(old)["ORDERS"]["messages"] == history.moments[-1][1]["ORDERS"]["messages"]
+
+
+def test_a_rerun_removes_what_a_killed_run_left_beside_the_result(history: History, tmp_path: Path) -> None:
+    dest = tmp_path / "merged"
+    args = {"path": str(history.path), "dest": str(dest)}
+    kill_at("backup_merge", args, "release:unlink#1")
+    assert len(list(tmp_path.iterdir())) > 1
+    assert not merge(history.path, dest, check=True)["changed"]
+    assert len(list(tmp_path.iterdir())) > 1
+    assert not merge(history.path, dest)["changed"]
+    assert list(tmp_path.iterdir()) == [dest]
 
 
 def test_refusals(history: History, tmp_path: Path) -> None:
