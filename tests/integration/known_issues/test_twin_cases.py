@@ -54,10 +54,11 @@ def test_the_merge_of_a_recreated_interest_stream():
 @pytest.mark.xfail(
     strict=True,
     raises=Fault,
-    reason="Before 2.15, a failback takes no safety backup of a memory stream that it deletes.",
+    reason="Before 2.15, a switchover or failback takes no safety backup of a memory stream that it deletes.",
 )
-def test_the_failback_of_a_memory_stream():
-    replay("failback-in-memory", "was deleted with the messages")
+@pytest.mark.parametrize("verb", ["switchover", "failback"])
+def test_the_demotion_of_a_memory_stream(verb):
+    replay(f"{verb}-in-memory", "was deleted with the messages")
 
 
 @pytest.mark.xfail(
@@ -74,3 +75,21 @@ def test_the_failback_of_a_stream_with_a_schedule():
 )
 def test_a_failover_that_cannot_fence_a_sourcing_bucket():
     replay("unfenced-sourcing-bucket", "new messages")
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=Fault,
+    reason="A point-in-time restore of a queue can drop jobs that reached `max_deliver` before a partial purge.",
+)
+def test_a_point_in_time_after_a_partial_purge():
+    replay("moment-after-partial-purge", "which was there")
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=Fault,
+    reason="A backup can take the purge of a bucket for a possible loss, and protect the previous set for 30 days.",
+)
+def test_the_backup_of_a_purged_bucket():
+    replay("purged-bucket", "may_be_loss")
