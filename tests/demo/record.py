@@ -35,6 +35,12 @@ READING = 3.0
 TIMEOUT = 600.0
 IMAGES = ROOT / "docs" / "images"
 PROMPT = "\x1b[1;32m$\x1b[0m "
+SETTINGS = {
+    # As the README recommends.
+    **{f"ANSIBLE_DISPLAY_{kind}_HOSTS": "false" for kind in ("OK", "SKIPPED", "INCLUDED")},
+    # This warning of ansible-core 2.22.1 has the path of its installation.
+    "PYTHONWARNINGS": "ignore:DSA is deprecated::ansible._internal._ssh._ssh_agent",
+}
 
 
 class Recording:
@@ -78,7 +84,7 @@ class Recording:
     def _in_terminal(self, command: str) -> tuple[str, int]:
         outer, inner = pty.openpty()
         fcntl.ioctl(inner, termios.TIOCSWINSZ, struct.pack("HHHH", HEIGHT, WIDTH, 0, 0))
-        environment = {**self._place.environment, "TERM": "xterm-256color", "COLUMNS": str(WIDTH)}
+        environment = {**self._place.environment, **SETTINGS, "TERM": "xterm-256color", "COLUMNS": str(WIDTH)}
         del environment["ANSIBLE_NOCOLOR"]
         process = subprocess.Popen(
             ["bash", "-c", self._place.replace(command)],
@@ -129,7 +135,9 @@ def session(recording: Recording, cluster: Cluster, app: App) -> None:
     victim = cluster.stream_leader("METRICS").name
     cluster.node(victim).kill()
     cluster.node(victim).wipe()
-    recording.remark(f"{victim} is dead, and its disk held the only replica of METRICS. Plan the recovery:")
+    recording.remark("Something is broken. Find out what:")
+    recording.run(f"{playbook}.assess")
+    recording.remark(f"The disk of {victim} is lost, with the only replica of METRICS. Plan the recovery:")
     plan = f"{playbook}.node_loss -e node_loss_server={victim} -e node_loss_disk=lost"
     recording.run(plan)
     recording.run(f"{plan} -e node_loss_confirm_dead={victim}")
