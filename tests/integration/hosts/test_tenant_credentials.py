@@ -60,8 +60,9 @@ def test_the_trial_accepts_only_a_bad_tenant(scheme, fault, server, tmp_path):
             check=False,
         )
         assert done.returncode == (2 if fault else 0), done.stdout
-        # A refused backup suggests no command.
-        assert ("next: ansible-playbook natsops.jetstream.backup " in done.stdout) == (fault != "all tenants")
+        assert "next: ansible-playbook natsops.jetstream.backup " in done.stdout
+        # A refused backup suggests its own command only after the correction.
+        assert ("next: # Fix the cause" in done.stdout) == (fault == "all tenants")
         assert "bad.creds" in done.stdout.rpartition("fatal: ")[2]
 
 
