@@ -187,6 +187,11 @@ def shell_path(path: str) -> str:
 
 def sentence(line: dict[str, t.Any]) -> str:
     """Return a line of the file as text, such as `ORDERS: 1.2 GiB of 4.0 GiB (30 %), 98.1 MiB/s, 29 s left`."""
+    said = _state(line)
+    return f"{shown(line['account'])} > {said}" if said and line.get("account") else said
+
+
+def _state(line: dict[str, t.Any]) -> str:
     if line["waiting"]:
         return f"{shown(line['waiting'])} ({text.duration(line['waited'])})"
     if line.get("said"):

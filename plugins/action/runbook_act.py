@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The steps of a runbook that stops and starts servers. Each depends on what the one before has seen."""
+"""Carries out what plain tasks cannot: steps that depend on each other, and a module for each of many accounts."""
 
 from __future__ import annotations
 
@@ -10,24 +10,32 @@ import os
 import typing as t
 
 from ansible.utils.display import Display
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set_aside
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set_aside, taken_back
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import VERBATIM
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.inventory_hosts import HostsAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, plain
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import credentials_dir
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.facts import BaseDecision, BaseFacts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.modules import Ask, results_in
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 
 
 class ActionModule(HostsAction):
     """See the documentation in plugins/modules/runbook_act.yml."""
 
-    _supports_check_mode = False
-    _VALID_ARGS = frozenset({"verb", "given", "options", "kubernetes", "decision", "paths", "identities", "discovered"})
+    _VALID_ARGS = frozenset(
+        {"verb", "given", "options", "kubernetes", "decision", "paths", "identities", "discovered"}
+        | {"part", "facts", "earlier", "all_accounts", "credentials_dir"}
+    )
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
-        """Print each step as it begins. Return what was done, also after a failure."""
+        """Return what was done, also after a failure."""
+        args = self._task.args
+        self._supports_check_mode = "part" in args
         result = dict(super().run(tmp, task_vars))
-        own, decision = self.own(task_vars, self._task.args.get("paths")), plain(self._task.args["decision"])
-        own = credentials_dir.extend(own, plain(self._task.args.get("discovered") or {}))
+        own, decision = self.own(task_vars, args.get("paths")), plain(args["decision"])
+        own = credentials_dir.extend(own, plain(args.get("discovered") or {}))
         own["hosts"], parent = self.hosts(task_vars), os.getppid()
 
         def unless_orphaned(function: t.Callable[..., t.Any]) -> t.Any:
@@ -41,6 +49,25 @@ class ActionModule(HostsAction):
 
         # A step on another host begins with its line of output.
         ask, say = unless_orphaned(self.asking(task_vars)), unless_orphaned(Display().display)
+        result["_ansible_verbose_override"] = True
+        if "part" in args:
+            return {**result, **self._run_part(own, ask, decision)}
         done, failure = engine.act(own, ask, decision, say)
-        result.update(done, changed=bool(done["steps"]), _ansible_verbose_override=True)
+        result.update(done, changed=bool(done["steps"]))
         return set_aside({**result, "failed": True, "msg": failure}) if failure else result
+
+    def _run_part(self, own: ClusterVariables, ask: Ask, decision: BaseDecision) -> Json:
+        """One account must not stop the others, so the task succeeds. The report names the failures."""
+        args = self._task.args
+        own = {**own, "check_mode": bool(self._task.check_mode), "credentials_dir": args.get("credentials_dir") or ""}
+        own["all_accounts"] = plain(args.get("all_accounts") or [], VERBATIM)
+        earlier = plain(taken_back({"parts": args.get("earlier") or []})["parts"])
+        facts = t.cast("BaseFacts", {**plain(args["facts"]), "decision": decision})
+        done = engine.run_part(args["part"], own, ask, facts, earlier)
+        results = list(results_in(list(done.values())))
+        return {
+            **set_aside({"done": done}),
+            "failed_for": sorted({one.get("item", "") for one in results if one.get("error")}),
+            "changed": any(one.get("changed") for one in results),
+            "warnings": list(dict.fromkeys(warning for one in results for warning in one.get("warnings") or ())),
+        }

@@ -15,6 +15,7 @@ import os
 import shlex
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.batch import CALLS
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import looks_like_path
 
@@ -29,7 +30,8 @@ PATHS = (
 )
 #: A secret that was pasted into one of these must stay as it is, so that the module hides it.
 CREDENTIALS = ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key")
-_LOGINS = ("accounts", "origin", "store", "system")
+# These hold options of their own: logins, and the calls of a batch.
+_NESTED = ("accounts", "origin", "store", "system", CALLS, "options")
 # A stream's backup is up to three levels below a repository: account, set, stream.
 _STORED = ("latest-picture.json", *(f"{'*/' * depth}backup.json" for depth in range(4)))
 
@@ -46,10 +48,10 @@ def is_relative(value: object) -> bool:
 
 def absolute(name: str, value: t.Any) -> t.Any:
     """The value of an option, with absolute paths in it."""
-    if isinstance(value, list) and name in (*_LOGINS, "backups"):
+    if isinstance(value, list) and name in (*_NESTED, "backups"):
         return [absolute(name, one) for one in value]
     if isinstance(value, dict):
-        return absolute_options(value) if name in _LOGINS else value
+        return absolute_options(value) if name in _NESTED else value
     if is_relative(value) and (
         name in PATHS
         or (name in CREDENTIALS and looks_like_path(value))

@@ -49,6 +49,19 @@ class Secrets:
         return _masked(value, self._all)
 
 
+def no_log_values(spec: t.Mapping[str, t.Any], params: t.Mapping[str, t.Any]) -> set[str]:
+    """The values of the options with `no_log`, at any depth. Ansible tells them only for the options of a task."""
+    found = set[str]()
+    for name, option in spec.items():
+        value = params.get(name)
+        for one in value if isinstance(value, list) else [value]:
+            if option.get("no_log") and one not in (None, ""):
+                found.add(str(one))
+            elif isinstance(one, dict):
+                found |= no_log_values(option.get("options", {}), one)
+    return found
+
+
 def _dictionaries(value: t.Any) -> t.Iterator[dict[str, t.Any]]:
     """The options, and those of each further connection, such as `origin` or an entry of `accounts`."""
     if isinstance(value, dict):

@@ -21,23 +21,27 @@ import traceback
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
-from .._base.accelerators import recommended
+from .._base.accelerators import missed, recommended
 from .._base.arguments import Arguments, read_options
+from .._base.batch import BATCH, CALLS
 from .._base.changes import tracker
 from .._base.files import FileError, why
 from .._base.fold import fold
+from .._base.locks import release_held
 from .._base.notes import Note, details, kinds
 from .._base.paths import is_address
 from .._base.progress import meter
 from .._base.text import each_text, listing, shown, without_secrets
 from .._base.times import ANSIBLES, ASYNC
 from .._nats.errors import MissingLibraryError, NatsError, OptionsError
+from .._nats.model import Json
 from .._nats.options import Options, connected, context_overrides, make_options
 from .._repository.errors import CriticalWarningError
-from .argspec import CONNECTION, ArgumentSpec, critical, variables_by_option, variables_used
-from .masking import Secrets
-from .result_file import bounded, check_result_file
+from .argspec import CONNECTION, PROGRESS, ArgumentSpec, critical, variables_by_option, variables_used
+from .masking import Secrets, no_log_values
+from .result_file import RESULT, bounded, check_result_file
 
 #: The verbosity of -vvv.
 _SHOWS_CONNECTION = 3
@@ -107,6 +111,26 @@ def _loggable(value: object) -> str:
     return str(value).replace("\0", "\\0").encode(errors="backslashreplace").decode()
 
 
+@dataclasses.dataclass(frozen=True)
+class _Call:
+    """One run of a module, with its validated options. `module` has the settings of the task, such as check mode."""
+
+    module: AnsibleModule
+    arguments: Arguments
+    secrets: Secrets
+
+
+@dataclasses.dataclass(frozen=True)
+class _Program:
+    """The arguments of `run_module`. `directory`: where the process was before Ansible could move it."""
+
+    spec: ArgumentSpec
+    work: Work
+    connects: bool
+    says: Says | None
+    directory: str
+
+
 class _Module(AnsibleModule):  # type: ignore[misc]
     """Reads the options as people type them, and masks secrets in the result and in the log of the host.
 
@@ -135,9 +159,9 @@ class _Module(AnsibleModule):  # type: ignore[misc]
     def log(self, msg: str, log_args: dict[str, t.Any] | None = None) -> None:
         """Ansible logs the options with this. Its text has escapes, in which a secret could not be found."""
         if log_args:
-            log_args = {name: _loggable(one) for name, one in self.secrets.masked_for_storage(self.params).items()}
-            msg = "Invoked with " + " ".join(f"{name}={value}" for name, value in log_args.items())
-        super().log(msg if log_args else self.secrets.masked_for_storage(msg), log_args)
+            _log_options(_Call(self, self.arguments, self.secrets))
+        else:
+            super().log(self.secrets.masked_for_storage(msg), log_args)
 
     def exit_json(self, **values: t.Any) -> None:
         super().exit_json(**self._masked(values))
@@ -157,55 +181,143 @@ class _Module(AnsibleModule):  # type: ignore[misc]
         return kwargs
 
 
+def _log_options(call: _Call) -> None:
+    options = {name: _loggable(one) for name, one in call.secrets.masked_for_storage(call.arguments.read).items()}
+    AnsibleModule.log(
+        call.module, "Invoked with " + " ".join(f"{name}={one}" for name, one in options.items()), options
+    )
+
+
 def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: Says | None = None) -> None:
     """Run `work` as an Ansible module with the options of `spec` and, if it `connects`, those of a connection.
 
     Every module supports check mode: `work` looks at `Context.check_mode` itself. `says` makes the sentence of an
     outcome that has none; its second argument is true in check mode.
     """
-    full = CONNECTION.merge(spec) if connects else spec
-    directory = _current_directory()
+    program = _Program(CONNECTION.merge(spec) if connects else spec, work, connects, says, _current_directory())
+    _forget_earlier_call()
+    try:
+        module, result = _run_batch(program) if os.environ.pop(BATCH, "") else _run_once(program)
+    finally:
+        meter.close()
+    for warning in result.pop("warnings", ()):
+        module.warn(warning)
+    if result.pop("failed", False):
+        module.fail_json(**result)
+    module.exit_json(**result)
+
+
+def _forget_earlier_call() -> None:
     tracker.reset()
     variables_used.clear()
     connected.clear()
-    overrides: list[Note] = []
-    module = _Module(full)
-    started, shown = time.monotonic(), dict[str, t.Any]()
-    if connects and _import_error():
-        fail(module, MissingLibraryError("nats-py is not installed", "nats-py"), {})
-    try:
-        if module.arguments.errors:
-            raise OptionsError(" ".join(module.arguments.errors))
-        if directory != _current_directory():
-            _refuse_relative_paths(full, module.params, directory)
-        options = make_options(module.params) if connects else None
-        overrides = context_overrides(module.params, options, variables_by_option()) if options else []
-        if options is not None and module._verbosity >= _SHOWS_CONNECTION:  # noqa: SLF001 - no public way to ask
-            shown["connection"] = effective_connection(module.params, options)
-        if module.params.get("result_file"):
-            check_result_file(module.params["result_file"])
+    missed.clear()
+
+
+def _run_once(program: _Program) -> tuple[_Module, Json]:
+    module = _Module(program.spec)
+
+    def show_progress() -> None:
         if module.params.get("progress_file"):
-            meter.open(module.params["progress_file"])
-        outcome = asyncio.run(_interruptible(work(Context(module.params, module.check_mode, options))))
-        if says is not None and outcome.failure is None:
-            outcome = dataclasses.replace(outcome, sentence=says(outcome, module.check_mode))
-        if "critical_warnings" in module.params:
-            outcome = judged(outcome, module.params)
-    except Exception as exc:  # the boundary: whatever happened becomes one fail_json
+            meter.create(module.params["progress_file"])
+            meter.start()
+
+    return module, _result(program, _Call(module, module.arguments, module.secrets), show_progress)
+
+
+def _run_batch(program: _Program) -> tuple[_Module, Json]:
+    """Run the module once for each account of a runbook. Each call has its own options, secrets and result."""
+    from .._base import pool  # noqa: PLC0415  only runbooks send batches
+
+    calls: list[Json] = []
+
+    def without_calls(given: t.Mapping[str, t.Any]) -> Json:
+        # Ansible would log them with all their secrets.
+        calls.extend(given[CALLS])
+        return {name: one for name, one in given.items() if name != CALLS}
+
+    module, started = (
+        _Module(ArgumentSpec({**PROGRESS, **RESULT.argument_spec}, prepare=without_calls)),
+        time.monotonic(),
+    )
+    shared = {name: one for name, one in module.params.items() if name in program.spec.argument_spec and one}
+
+    def run(index: int) -> Json:
+        _forget_earlier_call()
+        call, errors = _validated(module, program.spec, {**calls[index]["options"], **shared})
+        if errors:
+            return {"failed": True, "msg": call.secrets.masked(errors[0])}
+        if not module.no_log:
+            _log_options(call)
+        try:
+            show_progress = functools.partial(meter.start, calls[index]["account"])
+            return t.cast("Json", call.secrets.masked(_result(program, call, show_progress, in_batch=True)))
+        finally:
+            meter.stop()
+            release_held()
+
+    def count(done: int) -> None:
+        meter.say(f"{done:,} of {len(calls):,} accounts")
+        meter.write()
+
+    try:
+        if module.params["progress_file"]:
+            meter.create(module.params["progress_file"])
+    except FileError as exc:
+        return module, _failure(exc, {})
+    if program.connects:
+        _import_error()  # once, for all workers
+    results = pool.run_all(pool.Jobs(run, [one["alone"] for one in calls], count))
+    changed = any(one.get("changed") for one in results)
+    return module, {"results": results, "changed": changed, "duration": round(time.monotonic() - started, 3)}
+
+
+def _validated(module: _Module, spec: ArgumentSpec, given: Json) -> tuple[_Call, list[str]]:
+    """A call of a batch, and why Ansible would reject its options."""
+    arguments = read_options(spec.argument_spec, (spec.prepare or dict)(given))
+    checked = ArgumentSpecValidator(**spec.to_kwargs()).validate(arguments.read)
+    arguments.read.update(checked.validated_parameters)
+    secrets = Secrets(arguments.read, no_log_values(spec.argument_spec, arguments.read))
+    return _Call(module, arguments, secrets), checked.error_messages
+
+
+def _result(program: _Program, call: _Call, show_progress: t.Callable[[], None], *, in_batch: bool = False) -> Json:
+    """Do the work, and return what the module has to say, with `warnings` and, after a failure, `failed`."""
+    module, params, overrides = call.module, call.arguments.read, list[Note]()
+    started, shown = time.monotonic(), dict[str, t.Any]()
+    if program.connects and _import_error():
+        return _failure(MissingLibraryError("nats-py is not installed", "nats-py"), {})
+    try:
+        if call.arguments.errors:
+            raise OptionsError(" ".join(call.arguments.errors))
+        if program.directory != _current_directory():
+            _refuse_relative_paths(program.spec, params, program.directory)
+        options = make_options(params) if program.connects else None
+        overrides = context_overrides(params, options, variables_by_option()) if options else []
+        if options is not None and module._verbosity >= _SHOWS_CONNECTION:  # noqa: SLF001 - no public way to ask
+            shown["connection"] = effective_connection(params, options)
+        if params.get("result_file"):
+            check_result_file(params["result_file"])
+        show_progress()
+        work = program.work(Context(params, module.check_mode, options))
+        outcome = asyncio.run(_interruptible(work, once=in_batch))
+        if program.says is not None and outcome.failure is None:
+            outcome = dataclasses.replace(outcome, sentence=program.says(outcome, module.check_mode))
+        if "critical_warnings" in params:
+            outcome = judged(outcome, params)
+    except Exception as exc:  # the boundary: whatever happened becomes one failed result
         outcome = Outcome(
             getattr(exc, "changed", False), getattr(exc, "values", {}), failure=exc, raised=getattr(exc, "warnings", ())
         )
-    finally:
-        meter.close()
     if outcome.failure is not None and tracker.made:
         outcome = dataclasses.replace(outcome, changed=True)
     # The copy takes the place of the original: Ansible makes more copies, and a result can have 50 MiB.
     outcome = dataclasses.replace(outcome, values=safe_values({**outcome.values, **shown}))
-    outcome = dataclasses.replace(outcome, warnings=(*overrides, *module.arguments.warnings, *outcome.warnings))
+    outcome = dataclasses.replace(outcome, warnings=(*overrides, *call.arguments.warnings, *outcome.warnings))
     # Neither a temporary server nor one that has no part in the error is worth naming.
-    if not connects or _ABOUT_STORAGE.match(str(getattr(outcome.failure, "error", "file_refused"))):
+    if not program.connects or _ABOUT_STORAGE.match(str(getattr(outcome.failure, "error", "file_refused"))):
         connected.clear()
-    finish(module, outcome, time.monotonic() - started)
+    return _result_of(call, outcome, time.monotonic() - started)
 
 
 def _current_directory() -> str:
@@ -243,15 +355,19 @@ def judged(outcome: Outcome, params: t.Mapping[str, t.Any]) -> Outcome:
     return dataclasses.replace(outcome, failure=CriticalWarningError(f"{done}. Critical warning: {reason}"))
 
 
-async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
-    """Let SIGTERM and SIGINT cancel the work, so that it cleans up behind itself before the process ends."""
+async def _interruptible(work: t.Awaitable[Outcome], *, once: bool) -> Outcome:
+    """Let SIGTERM and SIGINT cancel the work, so that it cleans up behind itself before the process ends.
+
+    `once`: a further signal does not cancel the cleanup. A worker gets Ctrl-C from the terminal and from its parent.
+    """
     loop = asyncio.get_running_loop()
     task = asyncio.ensure_future(work)
     received: list[int] = []
 
     def interrupt(number: int) -> None:
+        if not (once and received):
+            task.cancel()
         received.append(number)
-        task.cancel()
 
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         with contextlib.suppress(NotImplementedError, RuntimeError, ValueError):
@@ -263,30 +379,26 @@ async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
         raise NatsError(f"Interrupted by {name}. Run again to resume.", error="interrupted") from None
 
 
-def finish(module: _Module, outcome: Outcome, duration: float) -> t.NoReturn:
-    """Turn an outcome into exit_json, or into fail_json where it failed. Its values have passed `output.values`."""
+def _result_of(call: _Call, outcome: Outcome, duration: float) -> Json:
+    """Turn an outcome into a result. Its values have passed `safe_values`."""
+    module, params = call.module, call.arguments.read
     values = dict(outcome.values, changed=outcome.changed, duration=round(duration, 3))
     warnings = safe_values(details((*outcome.warnings, *outcome.raised, slow_checksum_warning(duration))))
     values["warning_details"] = warnings
-    file = module.params.get("result_file")
+    file = params.get("result_file")
     # With no_log, the result is a secret: it goes into no file that the user did not name.
-    if outcome.values and "result_file" in module.params and (file or not module.no_log):
-        values, unsaved = bounded(values, file, module.secrets)
+    if outcome.values and "result_file" in params and (file or not module.no_log):
+        values, unsaved = bounded(values, file, call.secrets)
         # If there is such a warning, `values` is whole and still has this list.
         warnings += safe_values(details([unsaved]))
     if _ansible_has_times(module):
         values = {name: value for name, value in values.items() if name not in ANSIBLES}
     if outcome.diff is not None and module._diff:  # noqa: SLF001 - the public way to ask for diff mode
         values["diff"] = safe_values(outcome.diff)
-    for warning in fold(warnings):
-        module.warn(module.secrets.masked(safe_line(warning)))
-    failure = outcome.failure
-    if failure is not None:
-        fail(module, failure, values)
-    if outcome.sentence:
-        values["msg"] = safe_line(outcome.sentence)
-    module.exit_json(**values)
-    raise AssertionError("exit_json returned")
+    values["warnings"] = [call.secrets.masked(safe_line(warning)) for warning in fold(warnings)]
+    if outcome.failure is not None:
+        return _failure(outcome.failure, values)
+    return {**values, "msg": safe_line(outcome.sentence)} if outcome.sentence else values
 
 
 def _ansible_has_times(module: AnsibleModule) -> bool:
@@ -295,23 +407,22 @@ def _ansible_has_times(module: AnsibleModule) -> bool:
     return version >= (2, 21) or ASYNC in os.environ
 
 
-def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) -> t.NoReturn:
-    """Turn an error into fail_json: `msg`, `error`, `err_code` and what is known of the results."""
+def _failure(failure: Exception, values: Json) -> Json:
+    """Turn an error into a result: `msg`, `error`, `err_code` and what is known of the values."""
+    values = {**values, "failed": True}
     library = getattr(failure, "library", None)
     if library:
         exception = _import_error() if isinstance(failure, MissingLibraryError) else None
         message = f"{safe_line(getattr(failure, 'needed_for', ''))} {missing_library(library)}".lstrip()
-        module.fail_json(msg=message, **{**values, "error": "missing_library", "exception": exception})
+        return {**values, "msg": message, "error": "missing_library", "exception": exception}
     if isinstance(failure, OSError) and failure.errno and not hasattr(failure, "error"):
         failure = refusal_of_the_system(failure)
     word = getattr(failure, "error", None)
     if word is None:
         # Nothing of ours: a defect or the system's refusal; the traceback goes with it.
-        values.update(
-            error="unexpected",
-            exception=safe_values("".join(traceback.format_exception(type(failure), failure, failure.__traceback__))),
-        )
-        module.fail_json(msg=safe_line(f"{type(failure).__name__}: {failure}"), **values)
+        exception = safe_values("".join(traceback.format_exception(type(failure), failure, failure.__traceback__)))
+        message = safe_line(f"{type(failure).__name__}: {failure}")
+        return {**values, "msg": message, "error": "unexpected", "exception": exception}
     err_code = getattr(failure, "err_code", None)
     if err_code is not None:
         values["err_code"] = err_code
@@ -319,10 +430,7 @@ def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) ->
     for one in streams if isinstance(streams, list) else ():
         if isinstance(one, dict) and one.get("status") == "failed" and one.get("reason"):
             one["reason"] = _with_servers(one["reason"])
-    module.fail_json(
-        msg=safe_line(_with_servers(str(failure))), error=word, **{k: v for k, v in values.items() if k != "error"}
-    )
-    raise AssertionError("fail_json returned")
+    return {**values, "msg": safe_line(_with_servers(str(failure))), "error": word}
 
 
 def _with_servers(message: str) -> str:

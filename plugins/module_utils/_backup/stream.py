@@ -16,6 +16,7 @@ from .._base.lookup import exists
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import Worker, in_thread
+from .._base.turn import LITTLE, turn
 from .._nats.api import JetStream
 from .._nats.model import StreamInfo
 from .._nats.release_lines import ServerText
@@ -105,10 +106,15 @@ async def transfer_if_changed(
         if isinstance(plan, Unchanged):
             return StreamResult(info.name, "unchanged", target.path, plan.manifest, warnings=plan.notes)
         if isinstance(plan, Incremental):
+            # Finding the deletions of a stream takes memory for each of its sequences.
+            if expected_size(plan.source, plan.base) + info.state.num_deleted * 8 > LITTLE:
+                await turn.wait()
             increment = await _increment(session, plan, target.previous, options, staging, writer)
             if isinstance(increment, StreamResult):
                 return _finished(dataclasses.replace(increment, reason=str(plan.reason)), plan.source, target)
             plan = Full(plan.source, plan.reason, increment)
+        if info.bytes > LITTLE:
+            await turn.wait()
         async with slot or no_slot():
             result = await _full(session, plan, options, staging, writer)
             unlisted = result.manifest and result.manifest.deleted is None and result.manifest.state.num_deleted

@@ -7,17 +7,18 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import time
 import typing as t
 
 from .files import AnyPath, closing, open_directory, take_lock
 
-# Open until the process ends. The system then closes them.
+# Open until the module ends.
 _held: list[int] = []
 
 
 def hold(path: AnyPath) -> None:
-    """Say that this process reads a directory until it ends.
+    """Say that this process reads a directory, until it ends or calls `release_held`.
 
     Some network file systems have no such locks. Then nothing is said.
     """
@@ -25,6 +26,12 @@ def hold(path: AnyPath) -> None:
         descriptor = open_directory(path)
         _held.append(descriptor)
         take_lock(descriptor, shared=True)
+
+
+def release_held() -> None:
+    """End what `hold` has said."""
+    while _held:
+        os.close(_held.pop())
 
 
 def is_held(path: AnyPath) -> bool:

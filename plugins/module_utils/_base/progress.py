@@ -4,8 +4,8 @@
 
 """Live progress: the meter counts what a module has done, and writes it into a file as JSON lines.
 
-A module is one process, so it has one meter. The code that moves data calls it directly. Without a file the meter does
-nothing.
+A process runs one module at a time, so it has one meter. The code that moves data calls it directly. Without a file the
+meter does nothing. The workers of a batch inherit the file, and each appends the lines of its own account.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ TEMPORARY = "/tmp/.natsops-progress-"  # noqa: S108 - random digits follow, and 
 class Meter:
     """Counts streams and bytes. A thread writes a line twice a second, also while nothing moves.
 
-    Each method can be called from any thread. Only `open` raises errors.
+    Each method can be called from any thread. Only `create` raises errors.
     """
 
     def __init__(self) -> None:
@@ -49,11 +49,13 @@ class Meter:
         self._bytes = [0, 0]
         self._open: dict[str, list[float]] = {}
         self._waiting = ""
-        self._said = ""
+        self._said = self._account = ""
+        #: Whether the thread writes nothing for now.
+        self.muted = False
         self._samples: collections.deque[tuple[float, int]] = collections.deque()
 
-    def open(self, path: str) -> None:
-        """Empty the file `path` and begin to write into it. Raises FileError, except for a temporary file."""
+    def create(self, path: str) -> None:
+        """Empty the file `path`, and keep it open. Raises FileError, except for a temporary file."""
         self.close()
         self._clear()
         try:
@@ -61,21 +63,32 @@ class Meter:
         except OSError:
             if not path.startswith(TEMPORARY):
                 raise
-            return
         self._path = path
-        self._ended.clear()
-        self._thread = threading.Thread(target=self._run, name="natsops-progress", daemon=True)
-        self._thread.start()
+
+    def start(self, account: str = "") -> None:
+        """Count from zero, and write into the file from now on, if there is one."""
+        self._clear()
+        self._account = account
+        if self._descriptor >= 0:
+            self._ended.clear()
+            self._thread = threading.Thread(target=self._run, name="natsops-progress", daemon=True)
+            self._thread.start()
+
+    def stop(self) -> None:
+        """End the thread."""
+        if self._thread is not None:
+            self._ended.set()
+            self._thread.join()
+            self._thread = None
 
     def close(self) -> None:
         """Write the last line and close the file."""
-        if self._thread is None:
+        self.stop()
+        if self._descriptor < 0:
             return
-        self._ended.set()
-        self._thread.join()
-        self._thread = None
-        self._write()
+        self.write()
         os.close(self._descriptor)
+        self._descriptor = -1
         if self._path.startswith(TEMPORARY):
             with contextlib.suppress(OSError):
                 os.unlink(self._path)
@@ -140,6 +153,7 @@ class Meter:
         - `left`: the estimated seconds until the end; None until the rate has settled.
         - `now`: the names of up to three streams in work, the largest first.
         - `said`: a sentence to show as it is.
+        - `account`: only in a batch.
         """
         now = time.monotonic()
         with self._lock:
@@ -156,6 +170,7 @@ class Meter:
                 "waiting": self._waiting,
                 "waited": round(now - self._waits, 1) if self._waiting else 0.0,
                 "said": self._said,
+                **({"account": self._account} if self._account else {}),
             }
 
     def _left(self, now: float, done: int) -> float | None:
@@ -175,10 +190,11 @@ class Meter:
 
     def _run(self) -> None:
         while not self._ended.wait(EVERY):
-            self._write()
+            if not self.muted:
+                self.write()
 
-    def _write(self) -> None:
-        # A full disk must not stop the module's work.
+    def write(self) -> None:
+        """Append a line now. A full disk must not stop the module's work."""
         with contextlib.suppress(OSError):
             if os.fstat(self._descriptor).st_size > _MOST:
                 os.ftruncate(self._descriptor, 0)  # a run can last for days

@@ -12,11 +12,13 @@ import dataclasses
 import os
 import typing as t
 
+from .._base.batch import WORKERS
 from .._base.files import bytes_in
 from .._base.lookup import is_dir, names_in
 from .._base.notes import Note
 from .._base.progress import meter
 from .._base.threads import in_thread
+from .._base.turn import LITTLE, turn
 from .._nats.account_limits import reserved_by
 from .._nats.errors import ConnectionLostError, NatsError, OptionsError
 from .._nats.model import Json, StreamInfo, StreamState
@@ -89,6 +91,9 @@ class AccountRestore:
         resets = bool(self._options.stream.reset_consumers)
         if resets:
             members = await self._with_selected_consumers(members)
+        self._sizes = {one.name: self._downloads.sizes.get(one.path) or bytes_in(one.path) for one in members}
+        if self._needs_turn():
+            await turn.wait()
         target = await with_hubs(self._session.js, await look_at_target(self._session.js))
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
@@ -100,7 +105,6 @@ class AccountRestore:
             target = dataclasses.replace(target, spare_space=await self._all_fit(members, target))
         if target.spare_space is False:
             self._ahead = asyncio.Semaphore(1)
-        self._sizes = {one.name: self._downloads.sizes.get(one.path) or bytes_in(one.path) for one in members}
         meter.plan(list(self._sizes.values()))
         if resets:
             slots = asyncio.Semaphore(self._parallel())
@@ -198,6 +202,12 @@ class AccountRestore:
         behind = self.behind.get(os.path.basename(result.path))
         times = self._options.until_ns, self._options.stream.selection.until_ns
         return with_recovery_point(result, min(filter(None, times), default=None), behind)
+
+    def _needs_turn(self) -> bool:
+        """The servers' limit on concurrent restores is for all accounts together."""
+        js = self._session.js
+        share = js.line.parallel_restores(js.has_peers) // WORKERS
+        return sum(self._sizes.values()) > LITTLE or (len(self._sizes) > share and not self._check)
 
     def _parallel(self) -> int:
         js = self._session.js

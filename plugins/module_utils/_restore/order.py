@@ -32,6 +32,11 @@ def restore_order(members: t.Sequence[Member]) -> list[list[Member]]:
     return [[by_name[name] for name in level] for level in levels]
 
 
+def external_origins(config: t.Mapping[str, t.Any]) -> set[str]:
+    """The names of the streams in other accounts or domains that a stream copies from."""
+    return {str(one.get("name")) for one in entries(config) if not is_local(one, "")}
+
+
 def account_levels(configs: t.Mapping[str, t.Sequence[t.Mapping[str, t.Any]]]) -> dict[str, int]:
     """The level of each account, from its stream configurations. An account copies only from lower levels.
 
@@ -41,7 +46,7 @@ def account_levels(configs: t.Mapping[str, t.Sequence[t.Mapping[str, t.Any]]]) -
     interest, wanted = set[str](), {account: set[str]() for account in configs}
     for account, config in ((account, one) for account, own in configs.items() for one in own):
         name = str(config.get("name"))
-        external = {str(one.get("name")) for one in entries(config) if not is_local(one, "")}
+        external = external_origins(config)
         wanted[account] |= external
         if name not in external:
             owners.setdefault(name, set()).add(account)

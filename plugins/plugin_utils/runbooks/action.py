@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import json
 import os
 import typing as t
@@ -18,6 +19,7 @@ from ansible.module_utils.common import validation
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments import is_number, read_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.batch import BATCH
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, details
@@ -28,11 +30,11 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.installed import LOOKING, VERSION
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.result_warnings import keep_in_results
 
-from . import directories, shortcuts
+from . import batches, directories, shortcuts
 from .command_line import HIDDEN, without_logins
 from .report import Json, plain, texts
 from .shared import restoring, variables
-from .shared.modules import NO_MODULE, Ask
+from .shared.modules import NO_MODULE, Ask, Call
 from .shared.variables import ClusterVariables
 
 _COLLECTION = "natsops.jetstream."
@@ -63,6 +65,8 @@ _OF_COPIES = (
 )
 # Options that are logins, or commands of the user, which may have a password in them. `records` is long.
 _PRIVATE = frozenset({*CONNECTION, "system", "origin", "store", "identity_command", "argv", "kubeconfig", "records"})
+#: Secrets, which must reach the modules even with characters that a report would escape.
+VERBATIM = frozenset({"user", "password", "token", "secret_key", "session_token"})
 
 # Not path: it would expand ~ on the controller.
 _FROM_TEXT: dict[str, t.Callable[[str], t.Any]] = {
@@ -126,17 +130,23 @@ class RunbookAction(CheckedAction):
         """The function with which a runbook runs modules."""
 
         def ask(
-            module: str, options: Json, login: Json | None = None, *, check: bool = False, real: bool = False
+            module: str,
+            options: Json | list[Call],
+            login: Json | None = None,
+            *,
+            check: bool = False,
+            real: bool = False,
         ) -> Json:
             name = str(module) if "." in module else f"{_COLLECTION}{module}"
             if not name.startswith(_ALWAYS_THERE) and not self._shared_loader_obj.module_loader.has_plugin(name):
                 return {"failed": True, "error": NO_MODULE}
             task = self._task.copy()
             task.action, task.check_mode, task.diff = name, (check or self._task.check_mode) and not real, False
-            given = {key: value for key, value in options.items() if value is not None}
-            task.args, task.failed_when = {**self._defaults(name, login), **given}, [False]
-            if not self._task.no_log:
-                Display().v(describe_call(name, given, check_mode=bool(task.check_mode)))
+            task.failed_when = [False]
+            calls = options if isinstance(options, list) else [Call("", options, login)]
+            arguments = self._arguments(task, calls)
+            task.args = batches.arguments(calls, arguments) if calls is options else arguments[0]
+            task.environment = [*(task.environment or ()), {BATCH: "1"}] if calls is options else task.environment
 
             def call() -> Json:
                 if module in shortcuts.MODULES and self.is_like_its_modules(task_vars):
@@ -147,12 +157,33 @@ class RunbookAction(CheckedAction):
                     return self.execute(name, task.args, task_vars)
                 return with_evidence(name, dict(self.other(name, task).run(task_vars=task_vars)))
 
-            result = _readable(self.attempt(call, task_vars))
-            new = (one for one in result.get("warning_details") or () if one["code"] == "context_overridden")
-            self.overrides = details((*self.overrides, *new))
-            return result
+            result = self.attempt(call, task_vars)
+            found = list(map(_readable, batches.results(name, result, len(calls)) if calls is options else [result]))
+            notes = (note for one in found for note in one.get("warning_details") or ())
+            self.overrides = details((*self.overrides, *(one for one in notes if one["code"] == "context_overridden")))
+            return {"results": found} if calls is options else found[0]
 
         return t.cast("Ask", ask)
+
+    def _arguments(self, task: t.Any, calls: t.Iterable[Call]) -> list[Json]:
+        """The options of each call, over the `module_defaults` of the play. A login replaces those of the group."""
+        name, found = str(task.action), []
+        defaults = {key: value for one in self._task.module_defaults or () for key, value in one.items()}
+
+        @functools.cache
+        def of(key: str) -> Json:
+            given = defaults.get(key, {})
+            return dict(given if _TEMPLATED_DEFAULTS else self._templar.template(given))
+
+        connects = name.startswith(_COLLECTION) and not name.startswith(_OFFLINE)
+        for call in calls:
+            given = {key: value for key, value in call.options.items() if value is not None}
+            if not self._task.no_log and Display().verbosity:
+                Display().v(describe_call(name, given, check_mode=bool(task.check_mode)))
+            # A login comes from the task's arguments. A second pass would read a password with `{#` as a template.
+            login = (of(_GROUP) if call.login is None else call.login) if connects else {}
+            found.append({**login, **of(name), **given})
+        return found
 
     def other(self, name: str, task: t.Any) -> t.Any:
         """The action plugin of a module."""
@@ -169,21 +200,6 @@ class RunbookAction(CheckedAction):
         )
         keep_in_results(action)
         return action
-
-    def _defaults(self, name: str, login: Json | None) -> Json:
-        """The `module_defaults` of the play for a module; `login` stands in for those of the group."""
-        defaults: Json = {}
-        for one in self._task.module_defaults or ():
-            defaults.update(one)
-
-        def of(key: str) -> Json:
-            given = defaults.get(key, {})
-            return dict(given if _TEMPLATED_DEFAULTS else self._templar.template(given))
-
-        if not name.startswith(_COLLECTION) or name.startswith(_OFFLINE):
-            return of(name)
-        # A login comes from the task's arguments. A second pass would read a password with `{#` as a template.
-        return {**(of(_GROUP) if login is None else login), **of(name)}
 
 
 def describe_call(module: str, options: Json, *, check_mode: bool) -> str:
@@ -228,7 +244,7 @@ def own_variables(verb: str, given: t.Any, options: t.Any) -> Json:
 
     `-e name=false` gives a text, and every text but the empty one would count as true.
     """
-    spec, found = plain(options), _with_config(verb, plain(given))
+    spec, found = plain(options), _with_config(verb, plain(given, VERBATIM))
     found.update(read_options(spec, found, f"{verb}_").read)
     types = {name: one.get("type") for name, one in spec.items()}
     accounts = found.get(f"{verb}_accounts")

@@ -25,6 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
+from .backup_parts import CopyPlace, Decision, Keep, Planned, Registered, Variables, back_up, copy, prune
 from .report import (
     Draft,
     Json,
@@ -37,8 +38,7 @@ from .report import (
 )
 from .shared import comparison, coverage, open_losses, strays, verdict
 from .shared.accounts import add_logins, of_cluster
-from .shared.facts import BaseDecision, BaseFacts
-from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
+from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, ran
 from .shared.repository import account_names, full_backups, listed_name, sets_for_names, unreadable
 from .shared.results import (
     AccountBackup,
@@ -54,11 +54,6 @@ from .shared.results import (
     Vanished,
 )
 from .shared.runbook import Runbook
-from .shared.variables import BaseVariables
-
-if t.TYPE_CHECKING:
-    from typing_extensions import ReadOnly
-
 
 #: What the details take from the result of an account, unless it is empty.
 _OF_SET = ("vanished", "with_increments", "consistent")
@@ -66,14 +61,6 @@ _OF_CLUSTER = ("scope", "stray_copies", "differing_replicas", "unloadable_stream
 _RULES = ("last", "hourly", "daily", "weekly", "monthly", "yearly", "days", "within", "recovery_window")
 # The next run may well succeed after these errors.
 _PASSING = (None, "store_unreachable", "store_failed", "locked", "lock_lost", "interrupted")
-
-
-class CopyPlace(t.TypedDict, total=False):
-    """An entry of backup_copies."""
-
-    dest: str
-    keep: Keep
-    store: object
 
 
 class AccountRun(t.TypedDict, total=False):
@@ -98,17 +85,6 @@ class Listings(t.TypedDict, total=False):
     results: list[Backups]
 
 
-class Registered(t.TypedDict, total=False):
-    """What the tasks of the role registered."""
-
-    backed: list[AccountBackup]
-    copied: list[Copy]
-    thinned: list[Prune]
-    pruned: list[Prune]
-    recorded: list[Accounts]
-    old_records: list[Accounts]
-
-
 class Part(t.TypedDict, total=False):
     part: str
     place: str
@@ -116,38 +92,7 @@ class Part(t.TypedDict, total=False):
     seconds: float
 
 
-class Variables(BaseVariables, total=False):
-    mode: str
-    consistent: bool
-    keep: Keep
-    keep_by_account: dict[str, Keep]
-    copies: list[CopyPlace]
-    emptied: list[str]
-    given_up: list[str]
-    shard_hosts: list[str]
-    shard_host: str
-
-
-class Decision(BaseDecision, total=False):
-    emptied: list[str]
-    labels: list[str]
-    #: By account.
-    given_up: dict[str, list[str]]
-    streams: dict[str, list[str]]
-    exclude: dict[str, list[str]]
-    keep: dict[str, Keep]
-    #: Each place that gets backups, with each account.
-    into: list[list[str]]
-    #: The accounts that keep all their sets in this run.
-    unpruned: list[str]
-    #: The names of the accounts with streams by ID, and the repositories that get the account records from the servers.
-    with_streams: dict[str, str]
-    record_in: list[str]
-    #: The retention rules for those records, by repository.
-    keep_records: dict[str, Keep]
-
-
-class Facts(BaseFacts, total=False):
+class Facts(Planned, total=False):
     mode: str
     consistent: bool
     keep: Keep
@@ -159,12 +104,7 @@ class Facts(BaseFacts, total=False):
     streams: dict[str, list[str]]
     exclude: list[str]
     shard_host: str
-    run: str
     saved_in: str
-    #: The places that get copies, those that get backups of their own, and those with rules for old sets.
-    places: list[str]
-    others: list[str]
-    thinned: list[str]
     called: Backups
     cluster: Picture
     #: What this run did, and the newest sets after it.
@@ -174,11 +114,6 @@ class Facts(BaseFacts, total=False):
     seen: Listings
     recorded: list[Accounts]
     old_records: list[Accounts]
-    decision: ReadOnly[Decision]
-
-
-#: Rules for old sets, by the name of their period.
-Keep = t.Mapping[str, object]
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
@@ -387,29 +322,19 @@ def take_results(facts: Facts, done: Registered) -> None:
     `old_copies`, one for each account at a place with rules.
     """
     facts.update({"recorded": done.get("recorded", []), "old_records": done.get("old_records", [])})
-    facts["copies"] = [{"place": loop_item(one, "__backup_place"), "result": one} for one in done["copied"]]
-    own = [one for one in done["backed"] if loop_item(one, "__backup_into")[0] not in facts.get("others", ())]
+    facts["copies"] = [{"place": one["place"], "result": one} for one in done.get("copied", ())]
+    backed = done.get("backed", ())
     for place in facts.get("others", ()):
-        results = [one for one in done["backed"] if loop_item(one, "__backup_into")[0] == place]
-        facts["copies"].append({"place": place, "result": _as_copy(results)})
+        facts["copies"].append({"place": place, "result": _as_copy([one for one in backed if one["place"] == place])})
     facts["old_copies"] = [
-        {
-            "place": "/".join(loop_item(one, "__backup_old")),
-            "dest": loop_item(one, "__backup_old")[0],
-            "account": loop_item(one, "__backup_old")[1],
-            "result": one,
-        }
-        for one in done["thinned"]
-        if not one.get("skipped")
+        {"place": f"{one['place']}/{one['item']}", "dest": one["place"], "account": one["item"], "result": one}
+        for one in done.get("thinned", ())
     ]
-    pruned = {loop_item(one, "__backup_account"): one for one in done["pruned"] if not one.get("skipped")}
+    pruned = {one["item"]: one for one in done.get("pruned", ())}
     facts["runs"] = [
-        {
-            "account": loop_item(one, "__backup_into")[1],
-            "backup": one,
-            "pruned": pruned.get(loop_item(one, "__backup_into")[1]),
-        }
-        for one in own
+        {"account": one["item"], "backup": one, "pruned": pruned.get(one["item"])}
+        for one in backed
+        if one["place"] not in facts.get("others", ())
     ]
 
 
@@ -423,7 +348,7 @@ def _as_copy(results: t.Sequence[AccountBackup]) -> Copy:
         "warning_details": [
             {
                 **warning,
-                "account": loop_item(one, "__backup_into")[1],
+                "account": one["item"],
                 "msg": f"{one.get('path')}: {warning['msg']}",
             }
             for one in results
@@ -831,6 +756,7 @@ RUNBOOK = Runbook(
     look,
     conclude,
     needless_parts=needless_parts,
+    parts={"act": back_up, "copy": copy, "prune": prune},
     take_results=take_results,
     look_again=look_again,
     runs_in_check_mode=True,

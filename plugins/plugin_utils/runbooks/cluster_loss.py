@@ -539,4 +539,11 @@ def _lost_of(saved: State, backup: Backup | None, live: State | None, at_ns: int
     return [{**entry, "messages": missing, "since": since, "reason": reason}] if missing > 0 else []
 
 
-RUNBOOK = Runbook(look, conclude, take_results=take_results, look_again=look_again, stats=restoring.STATS)
+RUNBOOK = Runbook(
+    look,
+    conclude,
+    parts={"act": restoring.restore},
+    take_results=take_results,
+    look_again=look_again,
+    stats=restoring.STATS,
+)

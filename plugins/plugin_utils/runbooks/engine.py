@@ -9,7 +9,8 @@ The role `common` takes every runbook through the same three steps:
 1. `plan`. The runbook's `look` asks modules that only read, or that run in check mode, and writes what they say into
    the facts. Its `decide` is a pure function of these facts. It returns the decision, or raises InputError to refuse.
 2. If the decision has a plan that is confirmed, the tasks of the runbook's role carry it out. Steps that depend on what
-   the one before has seen are the runbook's function `act`, which one of these tasks starts.
+   the one before has seen are the runbook's function `act`, which one of these tasks starts. So are the loops over
+   accounts, its `parts`: Ansible would start a process for each account.
 3. `finish`, also after a refusal or a failure. What the tasks registered joins the facts (`take_results`). If nothing
    has failed, `look_again` sees whether it had its effect. Then `conclude`, a pure function too, drafts the report.
 
@@ -150,14 +151,25 @@ def act(own: ClusterVariables, ask: Ask, decision: BaseDecision, say: t.Callable
     return runner.done, ""
 
 
+def run_part(name: str, own: BaseVariables, ask: Ask, facts: BaseFacts, earlier: t.Iterable[Json]) -> Json:
+    """The results of a part's modules. `earlier`: what the tasks of the parts before it have registered."""
+    return dict(runbook_of(own["verb"]).parts[name](ask, own, facts, _of_parts(earlier)))
+
+
+def _of_parts(registered: t.Iterable[Json]) -> Json:
+    return {name: results for one in registered for name, results in (one.get("done") or {}).items()}
+
+
 def finish(verb: str, own: BaseVariables, ask: Ask, known: Run) -> tuple[Report, Json]:
     """The report of a runbook after a last look, and facts for the next node of a workflow."""
     runbook = runbook_of(verb)
     done, decision = plain(known["done"]), known["decision"]
+    acted = bool(done)
+    done.update(_of_parts(done.pop("parts", ())))
     problems = [*known.get("problems", ()), *failures.in_tasks(done)]
     ask = failures.recording(ask, problems)
-    facts: BaseFacts = {**known["facts"], "decision": decision, "acted": bool(done), "check_mode": known["check_mode"]}
-    if done:
+    facts: BaseFacts = {**known["facts"], "decision": decision, "acted": acted, "check_mode": known["check_mode"]}
+    if acted:
         steps = done.pop("runner", None) or {}
         done.update({key: steps[key] for key in Done.__annotations__ if key in steps})
         if runbook.take_results:
@@ -197,7 +209,10 @@ def unfinished(verb: str, known: Run, defect: Exception) -> Report:
     text = f"The outcome could not be determined: {type(defect).__name__}: {without_secrets(str(defect))}"
     parts = {"verb": verb, "started_at": known["started_at"], "check_mode": known["check_mode"]}
     report = make_report({**parts, "failure": f"{cause} {text}".strip(), "acted": bool(known["done"])})
-    failures.fail(report, [*known.get("problems", ()), *failures.in_tasks(plain(known["done"]))])
+    done = plain(known["done"])
+    failures.fail(
+        report, [*known.get("problems", ()), *failures.in_tasks({**done, **_of_parts(done.get("parts", ()))})]
+    )
     return report
 
 

@@ -11,7 +11,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.evidence import is_fatal
 
 from .report import Json, Report, sentence_of
-from .shared.modules import Ask, FatalError
+from .shared.modules import Ask, FatalError, results_in
 
 # The supervisor for Kubernetes raises for every failure itself, and knows the remedy.
 _JUDGED_BY_CALLER = "kubernetes.core."
@@ -34,8 +34,8 @@ def strict(ask: Ask) -> Ask:
 def _on_fatal(ask: Ask, handle: t.Callable[[str], None]) -> Ask:
     def call(module: t.Any, *words: t.Any, **named: t.Any) -> t.Any:
         result = ask(module, *words, **named)
-        if is_fatal(result) and not module.startswith(_JUDGED_BY_CALLER):
-            handle(sentence_of(result))
+        for one in () if module.startswith(_JUDGED_BY_CALLER) else filter(is_fatal, results_in(result)):
+            handle(sentence_of(one))
         return result
 
     return t.cast("Ask", call)
@@ -43,16 +43,7 @@ def _on_fatal(ask: Ask, handle: t.Callable[[str], None]) -> Ask:
 
 def in_tasks(registered: Json) -> list[str]:
     """The causes of the fatal failures among what the tasks of a role have registered."""
-    return [sentence_of(one) for each in registered.values() for one in _results(each) if is_fatal(one)]
-
-
-def _results(registered: t.Any) -> t.Iterator[Json]:
-    if isinstance(registered, list):
-        for one in registered:
-            yield from _results(one)
-    elif isinstance(registered, dict):
-        yield registered
-        yield from _results(registered.get("results"))
+    return [sentence_of(one) for one in results_in(list(registered.values())) if is_fatal(one)]
 
 
 def refuse_unconfirmed(report: Report, decision: Json) -> None:

@@ -13,6 +13,7 @@ import collections
 import json
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.batch import WORKERS
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, moment
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
@@ -22,11 +23,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render import t
 from .report import Draft, Json, module_warnings, sentence_of
 from .shared import accounts, comparison, open_losses, verdict
 from .shared.facts import BaseDecision, BaseFacts
-from .shared.modules import BACKUP_INFO, Ask, checked, has_failed
+from .shared.modules import BACKUP_INFO, Ask, Call, checked, each, has_failed
+from .shared.open_losses import Comparison
 from .shared.repository import store_options
 from .shared.results import Backups, BackupSet, Event, Finding, Picture
 from .shared.runbook import Runbook
-from .shared.variables import BaseVariables, connection_of
+from .shared.variables import BaseVariables, logins
 
 # An application that deletes messages routinely has a loss at every recovery point.
 _COMMANDS_PER_STREAM = 3
@@ -61,10 +63,11 @@ def look(ask: Ask, own: BaseVariables, facts: Facts) -> BaseDecision:
             one_of(wanted, sorted({one.get("account_name") or one["account"] for one in sets}), "history_account")
         sets = named
     options.update({"timeline": True, "streams": own["streams"], "exclude": own["exclude"]})
-    facts["histories"] = {}
-    for one in sets:
-        found: Json = dict(ask(BACKUP_INFO, {"path": one["path"].rpartition("/")[0], **options}))
-        facts["histories"][one["account"]] = t.cast("Backups", {name: found[name] for name in _KEPT if name in found})
+    calls = (Call(one["account"], {"path": one["path"].rpartition("/")[0], **options}) for one in sets)
+    facts["histories"] = {
+        one["account"]: t.cast("Backups", {name: value for name, value in found.items() if name in _KEPT})
+        for one, found in zip(sets, each(ask, BACKUP_INFO, calls))
+    }
     facts["live"] = dict(_live(ask, own, [one for one in sets if not has_failed(facts["histories"][one["account"]])]))
     return {"plan": [], "confirmed": True}
 
@@ -73,16 +76,21 @@ def _live(ask: Ask, own: BaseVariables, sets: t.Sequence[BackupSet]) -> t.Iterat
     """With a system account, one comparison covers all accounts. Otherwise each has its own."""
     if not sets:
         return
-    compare, entries, found = open_losses.comparer(ask, own, only_backups=True), own["accounts"], Picture()
+    compare, entries = open_losses.comparer(ask, own, only_backups=True), own["accounts"]
+    paths = {one["account"]: one["path"].rpartition("/")[0] for one in sets}
     if own["system"] or not entries:
-        found = compare(sets[0]["path"].rpartition("/")[0] if len(sets) == 1 else "", None, entries)
-    for one in sets:
+        path = paths[sets[0]["account"]] if len(sets) == 1 else ""
+        found = dict.fromkeys(paths, compare([Comparison("", path, None, entries)])[0])
+    else:
+        names, login = {entry["name"] for entry in entries}, logins(own)
+        wanted = [Comparison(name, path, login(name)) for name, path in paths.items() if name in names]
         # The accounts share their servers, so one that is down need not time out for each.
-        if entries and not own["system"] and found.get("error") != "connection_failed":
-            has_login = any(entry["name"] == one["account"] for entry in entries)
-            login = connection_of(entries, one["account"], {}) if has_login else None
-            found = compare(one["path"].rpartition("/")[0], login) if login else Picture()
-        yield one["account"], _of_account(found, one, own)
+        first = compare(wanted[:WORKERS])
+        down = first and all(one.get("error") == "connection_failed" for one in first)
+        rest = first[:1] * len(wanted[WORKERS:]) if down else compare(wanted[WORKERS:])
+        found = {one.account: picture for one, picture in zip(wanted, [*first, *rest])}
+    for one in sets:
+        yield one["account"], _of_account(found.get(one["account"], Picture()), one, own)
 
 
 def _of_account(found: Picture, newest: BackupSet, own: BaseVariables) -> Live:

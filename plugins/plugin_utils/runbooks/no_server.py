@@ -36,7 +36,7 @@ class Connections:
     def __call__(self, module: t.Any, *words: t.Any, **named: t.Any) -> t.Any:
         result = self._ask(module, *words, **named)
         if module in _CONNECTING:
-            self._errors.add(result.get("error"))
+            self._errors.update(one.get("error") for one in modules.results_in(result))
         return result
 
     @property

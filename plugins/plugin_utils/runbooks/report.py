@@ -113,15 +113,21 @@ def now() -> str:
     return datetime.datetime.now(datetime.timezone.utc).strftime(_TIME)
 
 
-def plain(value: t.Any) -> t.Any:
-    """The same content in dicts, lists and scalars of Python's own types; no text in it can control a terminal."""
-    if isinstance(value, t.Mapping):
-        return {shown(key, lines=True): plain(inner) for key, inner in value.items()}
+def plain(value: t.Any, verbatim: t.Container[str] = ()) -> t.Any:
+    """The same content in dicts, lists and scalars of Python's own types; no text in it can control a terminal.
+
+    `verbatim`: keys whose texts stay as they are.
+    """
     if isinstance(value, str):
         return shown(value, lines=True)
-    if isinstance(value, t.Iterable):
-        return [plain(inner) for inner in value]
-    return value
+    if value is None or isinstance(value, (int, float)):
+        return value
+    if isinstance(value, t.Mapping):
+        return {
+            shown(key, lines=True): inner if key in verbatim and isinstance(inner, str) else plain(inner, verbatim)
+            for key, inner in value.items()
+        }
+    return [plain(inner, verbatim) for inner in value] if isinstance(value, t.Iterable) else value
 
 
 def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Report:

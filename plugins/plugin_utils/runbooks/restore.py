@@ -22,12 +22,13 @@ from .report import Draft, Json, sentence_of
 from .shared import comparison, drafts, given_up, open_losses, resets, restoring, saved_state, strays, verdict
 from .shared.accounts import directories, directory_ids, layout
 from .shared.facts import RestoreRun, Source
-from .shared.modules import INFO, Ask, has_failed, ran
+from .shared.modules import INFO, Ask, Call, each, has_failed, ran
+from .shared.open_losses import Comparison
 from .shared.repository import account_names, listed_name, sets_for_names, stored_backups
 from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, Row, SourceBackup
 from .shared.results import Backups, Finding
 from .shared.runbook import Runbook
-from .shared.variables import connection_of
+from .shared.variables import logins
 
 
 class Variables(RestoreVariables, total=False):
@@ -121,15 +122,24 @@ def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts, sources: t.Itera
     """Find the messages that the newest set cannot return, because it was taken after their loss."""
     compare = open_losses.comparer(ask, own)
     facts.update({"earlier_losses": [], "unsearched": [], "unproven": {}, "unloadable": [], "left_out": []})
-    for source in sources:
-        login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
-        path = f"{own['repository']}/{account_directory_name(source['account'])}"
-        found = compare(path, login)
-        if login and own["system"] and any(one["id"] == "stream_lost" for one in found.get("findings") or ()):
-            # Only the system account sees a stream that its server cannot load.
-            seen = compare(path, own["system"], own["accounts"]).get("findings") or ()
-            facts["unloadable"] += [one for one in seen if one["id"] == comparison.UNLOADABLE]
-        unloadable = [one["objects"] for one in facts["unloadable"]]
+    sources, login = list(sources), logins(own)
+    wanted = [
+        Comparison(one["into"], f"{own['repository']}/{account_directory_name(one['account'])}", login(one["into"]))
+        for one in sources
+    ]
+    pictures = compare(wanted)
+    # Only the system account sees a stream that its server cannot load.
+    lost = [
+        one._replace(login=own["system"], accounts=own["accounts"])
+        for one, found in zip(wanted, pictures)
+        if one.login
+        and own["system"]
+        and any(finding["id"] == "stream_lost" for finding in found.get("findings") or ())
+    ]
+    seen = (one for found in compare(lost) for one in found.get("findings") or ())
+    facts["unloadable"] = [one for one in seen if one["id"] == comparison.UNLOADABLE]
+    unloadable = [one["objects"] for one in facts["unloadable"]]
+    for source, found in zip(sources, pictures):
         if has_failed(found):
             facts["unsearched"].append(verdict.because(f"earlier losses of {source['into']}", sentence_of(found)))
         for account in (found.get("account_ids") or {}).values():
@@ -170,13 +180,17 @@ def _identify(ask: Ask, own: Variables, facts: Facts) -> None:
     if not (owners and own["accounts"]):
         return
     facts.update({"logins": {}, "names": {}})
-    for name in sorted(facts["accounts"], key=lambda one: one != chosen):
-        found = ask(INFO, {"streams": []}, connection_of(own["accounts"], name, {}))
-        if account_id := found.get("account_id"):  # the preview reports a failed login
-            facts["logins"][name], facts["names"][account_id] = account_id, found["account"]
-            only = [directory for directory, owner in owners.items() if owner == account_id] == [name]
-            if name == chosen and only and own["into"] in ("", *facts["accounts"]):
-                return
+    login = logins(own)
+
+    def identify(names: t.Sequence[str]) -> None:
+        for name, found in zip(names, each(ask, INFO, (Call(name, {"streams": []}, login(name)) for name in names))):
+            if account_id := found.get("account_id"):  # the preview reports a failed login
+                facts["logins"][name], facts["names"][account_id] = account_id, found["account"]
+
+    identify([name for name in facts["accounts"] if name == chosen])
+    directories = [directory for directory, owner in owners.items() if owner == facts["logins"].get(chosen)]
+    if directories != [chosen] or own["into"] not in ("", *facts["accounts"]):
+        identify([name for name in facts["accounts"] if name != chosen])
 
 
 def decide(facts: Facts) -> RestoreDecision:
@@ -462,4 +476,6 @@ def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:
     return text
 
 
-RUNBOOK = Runbook(look, conclude, take_results=restoring.take_results, stats=restoring.STATS)
+RUNBOOK = Runbook(
+    look, conclude, parts={"act": restoring.restore}, take_results=restoring.take_results, stats=restoring.STATS
+)

@@ -16,8 +16,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from .report import Draft, ResultEntry, Step, Warnings, module_warnings, result_entry, sentence_of
 from .shared import verdict
 from .shared.facts import BaseDecision, BaseFacts
-from .shared.modules import ACCOUNTS, BACKUP_INFO, Ask, checked, has_failed, ran
-from .shared.repository import damaged_newer_sets, store_options
+from .shared.modules import ACCOUNTS, BACKUP_INFO, Ask, Call, checked, each, has_failed, ran
+from .shared.repository import account_path, damaged_newer_sets, store_login, store_options
 from .shared.results import Accounts, Backup, Backups, Moment
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables
@@ -45,6 +45,7 @@ class Checks(t.TypedDict, total=False):
 
 class Variables(BaseVariables, total=False):
     level: str
+    max_duration: float
 
 
 class Facts(BaseFacts, total=False):
@@ -80,6 +81,15 @@ def decide(facts: Facts) -> BaseDecision:
         for account in facts["accounts"]
     ]
     return {"plan": plan, "confirmed": True}
+
+
+def check(ask: Ask, own: Variables, facts: Facts, _earlier: object) -> dict[str, Checks]:
+    """Verify each account's latest backup set and recovery window."""
+    full = own["level"] == "full"
+    options = {**store_login(own), "as_of": own["as_of"] or None, "set": "latest", "verify": own["level"]}
+    options.update(recovery_window=full, max_duration=own["max_duration"] if full and own["max_duration"] > 0 else None)
+    calls = (Call(one, {**options, "path": account_path(own["repository"], one)}) for one in facts["accounts"])
+    return {"seen": {"results": t.cast("list[Checked]", each(ask, BACKUP_INFO, calls))}}
 
 
 def _unbroken_since(found: Checked, newest: str) -> list[str]:
@@ -183,4 +193,4 @@ def conclude(facts: Facts) -> Draft:
     return verdict.close(report, unchecked=unchecked)
 
 
-RUNBOOK = Runbook(look, conclude, runs_in_check_mode=True, stats={"accounts": []})
+RUNBOOK = Runbook(look, conclude, parts={"act": check}, runs_in_check_mode=True, stats={"accounts": []})

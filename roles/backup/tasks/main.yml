@@ -7,9 +7,7 @@
   vars:
     common_verb: backup
     common_done:
-      backed: "{{ __backup_backed.results }}"
-      recorded: "{{ __backup_recorded.results | default([]) }}"
-      old_records: "{{ __backup_old_records.results | default([]) if 'prune' in __common_plan.steps else [] }}"
-      copied: "{{ __backup_copied.results | default([]) if 'copy' in __common_plan.steps else [] }}"
-      thinned: "{{ __backup_thinned.results | default([]) if 'prune' in __common_plan.steps else [] }}"
-      pruned: "{{ __backup_pruned.results | default([]) if 'prune' in __common_plan.steps else [] }}"
+      parts:
+        - "{{ __backup_backed | default({}) }}"
+        - "{{ __backup_copied | default({}) if 'copy' in __common_plan.steps else {} }}"
+        - "{{ __backup_pruned | default({}) if 'prune' in __common_plan.steps else {} }}"

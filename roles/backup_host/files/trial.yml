@@ -35,10 +35,8 @@
               {{ __backup_host_rows | selectattr('step', 'eq', 'back up') | map(attribute='object') | map('regex_replace', ' > .*', '') | list }}
             # A failed account also fails at each destination.
             __backup_host_other_errors: >-
-              {{ (__backup_backed.results | rejectattr('__backup_into.1', 'in', __backup_host_failed) | list
-                  + __backup_thinned.results | default([]) | rejectattr('__backup_old.1', 'in', __backup_host_failed) | list
-                  + __backup_copied.results | default([]) + __backup_pruned.results | default([]) + __backup_recorded.results)
-                 | selectattr('error', 'defined') | map(attribute='error') | list }}
+              {{ [__backup_backed, __backup_copied | default({}), __backup_pruned | default({})] | map(attribute='failed_for', default=[])
+                 | flatten | reject('in', __backup_host_failed) | list }}
           # Check mode cannot judge the copy or the pruning of backups that do not exist yet.
           when: >-
             __common_failure is defined

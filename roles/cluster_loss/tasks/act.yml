@@ -11,14 +11,14 @@
   register: __cluster_loss_pushed
   when: __common_plan.decision.push | length > 0
 
-- name: Restore
-  ansible.builtin.import_role:
-    name: natsops.jetstream.common
-    tasks_from: restore
-    rolespec_validate: false
-  vars:
-    common_system: "{{ cluster_loss_system }}"
-    common_place:
-      store: "{{ cluster_loss_store }}"
-      identity_file: "{{ cluster_loss_identity_file }}"
-      identity_command: "{{ cluster_loss_identity_command }}"
+- name: Restore the streams
+  natsops.jetstream.runbook_act:
+    part: act
+    verb: "{{ common_verb }}"
+    given: "{{ common_given }}"
+    options: "{{ common_options }}"
+    facts: "{{ __common_plan.facts }}"
+    decision: "{{ __common_plan.decision }}"
+    paths: "{{ __common_plan.paths }}"
+    discovered: "{{ __common_plan.discovered }}"
+  register: __cluster_loss_restored

@@ -9,5 +9,5 @@
   vars:
     common_verb: cluster_loss
     common_done:
-      restored: "{{ __common_restored_accounts.results | default([]) }}"
+      parts: ["{{ __cluster_loss_restored | default({}) }}"]
       pushed: "{{ __cluster_loss_pushed | default({}) }}"

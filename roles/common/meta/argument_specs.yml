@@ -36,16 +36,3 @@ argument_specs:
     description:
       - The result is in C(__common_steps).
     options: {}
-  restore:
-    short_description: Restore accounts, or one stream under a new name, according to the plan
-    description:
-      - The results are in C(__common_restored_accounts) and C(__common_restored_stream).
-    options:
-      common_system:
-        description: Connection options with system account credentials. Empty if none are configured.
-        type: dict
-        required: true
-      common_place:
-        description: Settings for reading a repository in an object store (C(store), C(identity_file) and C(identity_command)).
-        type: dict
-        required: true

@@ -1,12 +1,12 @@
 ---
-- name: Restore
-  ansible.builtin.import_role:
-    name: natsops.jetstream.common
-    tasks_from: restore
-    rolespec_validate: false
-  vars:
-    common_system: "{{ restore_system }}"
-    common_place:
-      store: "{{ restore_store }}"
-      identity_file: "{{ restore_identity_file }}"
-      identity_command: "{{ restore_identity_command }}"
+- name: Restore the streams
+  natsops.jetstream.runbook_act:
+    part: act
+    verb: "{{ common_verb }}"
+    given: "{{ common_given }}"
+    options: "{{ common_options }}"
+    facts: "{{ __common_plan.facts }}"
+    decision: "{{ __common_plan.decision }}"
+    paths: "{{ __common_plan.paths }}"
+    discovered: "{{ __common_plan.discovered }}"
+  register: __restore_restored

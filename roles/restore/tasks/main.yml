@@ -7,4 +7,4 @@
   vars:
     common_verb: restore
     common_done:
-      restored: "{{ __common_restored_accounts.results + __common_restored_stream.results }}"
+      parts: ["{{ __restore_restored | default({}) }}"]

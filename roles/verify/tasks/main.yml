@@ -7,4 +7,4 @@
   vars:
     common_verb: verify
     common_done:
-      seen: "{{ {'results': __verify_seen.results} }}"
+      parts: ["{{ __verify_seen | default({}) }}"]

@@ -49,7 +49,8 @@ def test_streams_and_bytes_are_counted(meter: writing.Meter, tmp_path: Path) -> 
         line = meter.line()
         seen.append((line["bytes"], line["streams"], line["now"]))
 
-    meter.open(str(path))
+    meter.create(str(path))
+    meter.start()
     meter.plan([300, 100])
     with meter.stream("BIG", 300):
         meter.moved("BIG", 200)
@@ -78,7 +79,8 @@ def test_streams_and_bytes_are_counted(meter: writing.Meter, tmp_path: Path) -> 
 
 def test_lines_are_written_while_a_module_waits(meter: writing.Meter, tmp_path: Path) -> None:
     path = tmp_path / "progress"
-    meter.open(str(path))
+    meter.create(str(path))
+    meter.start()
     with meter.waiting("for n3"):
         deadline = time.monotonic() + 20
         while sum(line["waiting"] == "for n3" for line in lines(path)[:-1]) < 3:
@@ -91,15 +93,17 @@ def test_a_temporary_file_is_deleted_and_never_stops_a_module(
     meter: writing.Meter, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(writing, "TEMPORARY", str(tmp_path))
-    meter.open(str(tmp_path / "progress"))
+    meter.create(str(tmp_path / "progress"))
+    meter.start()
     assert [entry.name for entry in tmp_path.iterdir()] == ["progress"]
     meter.close()
     assert list(tmp_path.iterdir()) == []
-    meter.open(str(tmp_path / "missing" / "progress"))
+    meter.create(str(tmp_path / "missing" / "progress"))
+    meter.start()
     meter.close()
     monkeypatch.undo()
     with pytest.raises(FileNotFoundError):
-        meter.open(str(tmp_path / "missing" / "progress"))
+        meter.create(str(tmp_path / "missing" / "progress"))
 
 
 def test_without_a_file_nothing_is_written(meter: writing.Meter, tmp_path: Path) -> None:
@@ -150,7 +154,8 @@ def test_an_estimate_waits_for_a_settled_rate(meter: writing.Meter, monkeypatch,
     now = [0.0]
     monkeypatch.setattr(writing, "EVERY", 3600)
     monkeypatch.setattr(writing, "time", types.SimpleNamespace(monotonic=lambda: now[0]))
-    meter.open(str(tmp_path / "progress"))
+    meter.create(str(tmp_path / "progress"))
+    meter.start()
     shown = []
     with meter.stream("BIG", 600 * MIB):
         # The server prepares its snapshot, sends a header, and gets up to speed. In the end, it is verified.

@@ -15,6 +15,7 @@ import time
 import typing as t
 
 from ..._base.progress import meter
+from ..._base.turn import LITTLE, turn
 from .backup import Backup
 from .reader import BackupReader
 from .records import FullCheck, last_check, with_known_damage
@@ -54,6 +55,8 @@ def check_backups(
     If `share` has a limit, backups that were never checked come first, then those with the oldest check; all others
     are checked at level `none`.
     """
+    if level != "none" and sum(reader.size(path) for path, reader in readers.items()) > LITTLE:
+        turn.block(stop)
     begun, chosen = clock(), list(readers)
     if not share.everything:
         ages = {one.backup.path: one.checked.time if one.checked else "" for one in check_backups(readers)}

@@ -220,9 +220,10 @@ class Staging:
         if directories.is_directory(old, self._parent) and not directories.is_there(self._name, self._parent):
             # The run was killed between the two renames of `_replace`: the earlier backup moves back.
             os.rename(old, self._name, src_dir_fd=self._parent, dst_dir_fd=self._parent)
-        for name in os.listdir(self._parent):
-            set_file = f"{self._name}.json"
-            if name == old or name.startswith(self._prefix()) or is_temporary(name, set_file):
+        prefix, set_file = self._prefix(), f"{self._name}.json"
+        # The parent can be a repository with thousands of accounts.
+        for name in [one for one in os.listdir(self._parent) if one.startswith(".")]:
+            if name == old or name.startswith(prefix) or is_temporary(name, set_file):
                 try:
                     directories.remove_tree(name, self._parent)
                 except FileError as exc:

@@ -20,10 +20,10 @@ from ..report import Loss, ResultEntry, Step, Warnings, in_account, result_entry
 from .accounts import add_logins, directories, directory_ids, index_of
 from .cluster import unlisted_accounts, whole_again
 from .facts import BaseDecision, ClusterFacts, Output, Recoveries
-from .modules import CLUSTER_INFO, Ask, Module, checked, entry_of, ran
-from .repository import source_options, store_login, store_options, stored_backups, unreadable
+from .modules import CLUSTER_INFO, Ask, Call, Module, checked, each, entry_of, ran
+from .repository import account_path, source_options, store_login, store_options, stored_backups, unreadable
 from .results import Backup, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal
-from .variables import ClusterVariables, connection_of
+from .variables import ClusterVariables, logins
 
 # These streams are missing with everything that their backup holds.
 _MISSING = ("failed", "unreachable")
@@ -96,14 +96,15 @@ def each_account(
     `sources`: the fact `directories`. `more`: further options of the module.
     """
     root, store = (salvaged, store_login(own)) if salvaged else (own["repository"], source_options(own))
-    found: list[Recovery] = []
-    for name in (one for one in sources if streams is None or one in streams):
-        path = f"{root}/{account_directory_name(sources[name])}"
-        options = {"path": path, "placement": own["placement"] or None, **store}
+    names, login = [one for one in sources if streams is None or one in streams], logins(own, own["system"])
+
+    def call(name: str) -> Call:
+        options = {"path": account_path(root, sources[name]), "placement": own["placement"] or None, **store}
         options.update(streams=streams[name] if streams else None, **more)
-        login = connection_of(own["accounts"], name, own["system"])
-        found.append({**ask(module, options, login, check=check), "item": name})
-    return {"results": found}
+        return Call(name, options, login(name), alone=not check)
+
+    found = each(ask, module, map(call, names), check=check)
+    return {"results": [{**one, "item": name} for name, one in zip(names, found)]}
 
 
 def held_notes(own: ClusterVariables, decision: BaseDecision) -> list[Output]:

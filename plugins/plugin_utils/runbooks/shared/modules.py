@@ -67,11 +67,14 @@ class Module(str, t.Generic[R]):
 
 
 ACCOUNT_APPLY = Module[results.Apply]("jetstream_account_apply")
+ACCOUNT_BACKUP = Module[results.AccountBackup]("jetstream_account_backup")
 ACCOUNT_DIFF = Module[results.Diff]("jetstream_account_diff")
 ACCOUNT_HOLD = Module[results.Recovery]("jetstream_account_hold")
 ACCOUNT_RECOVER = Module[results.Recovery]("jetstream_account_recover")
 ACCOUNT_RESTORE = Module[results.Restore]("jetstream_account_restore")
+BACKUP_COPY = Module[results.Copy]("jetstream_backup_copy")
 BACKUP_INFO = Module[results.Backups]("jetstream_backup_info")
+BACKUP_PRUNE = Module[results.Prune]("jetstream_backup_prune")
 BACKUP_REPORT = Module[results.Overview]("jetstream_backup_report")
 CLUSTER_INFO = Module[results.Picture]("jetstream_cluster_info")
 INFO = Module[results.Info]("jetstream_info")
@@ -98,13 +101,22 @@ STAT = Module[results.Stat]("ansible.builtin.stat")
 UNARCHIVE = Module[Result]("ansible.builtin.unarchive")
 
 
+class Call(t.NamedTuple):
+    """What a module gets for one account, as in `Ask`. `alone`: no other call may run at the same time."""
+
+    account: str
+    options: t.Mapping[str, object]
+    login: Json | None = None
+    alone: bool = False
+
+
 class Ask(t.Protocol):
     """Runs a module on the host and returns its result, also if the module failed."""
 
     def __call__(
         self,
         module: Module[R],
-        options: t.Mapping[str, object],
+        options: t.Mapping[str, object] | list[Call],
         login: Json | None = None,
         *,
         check: bool = False,
@@ -113,6 +125,7 @@ class Ask(t.Protocol):
         """Options without a value are left out. `login`: connection options; by default those of the play.
 
         `check`: in check mode. `real`: not in check mode, even if the run is.
+        A list of calls is for `each`.
         """
 
 
@@ -130,6 +143,26 @@ class Host(t.Protocol):
 
 class FatalError(InputError):
     """A module could not do its work at all. That stops a plan, even if the plan can do without the result."""
+
+
+def each(ask: Ask, module: Module[R], calls: t.Iterable[Call], *, check: bool = False) -> list[R]:
+    """Run a module for several accounts, and return their results in the same order.
+
+    One start of the module serves all of them, and a few run at a time.
+    """
+    calls = list(calls)
+    if len(calls) < 2:
+        return [ask(module, one.options, one.login, check=check) for one in calls]
+    return t.cast("list[R]", t.cast("Json", ask(module, calls, check=check))["results"])
+
+
+def results_in(value: t.Any) -> t.Iterator[Json]:
+    """Each result in what a task has registered or `ask` has returned, also those of a loop or a batch."""
+    if isinstance(value, list):
+        for one in value:
+            yield from results_in(one)
+    elif isinstance(value, dict):
+        yield from results_in(value["results"]) if "results" in value else [value]
 
 
 def checked(result: R) -> R:

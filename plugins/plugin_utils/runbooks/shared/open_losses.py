@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states
 
 from ..report import Json
 from . import comparison
-from .modules import CLUSTER_INFO, Ask
+from .modules import CLUSTER_INFO, Ask, Call, each
 from .results import Finding, Picture
 from .variables import BaseVariables
 
@@ -34,8 +34,19 @@ _UNPROVEN = {
 }
 
 
-def comparer(ask: Ask, variables: BaseVariables, *, only_backups: bool = False) -> t.Callable[..., Picture]:
-    """Returns a function that compares the streams with the backups in a path, as `assess` does. It takes a login.
+class Comparison(t.NamedTuple):
+    """The streams that a login sees, and the backups in a path. `accounts`: further logins, for the system account."""
+
+    account: str
+    path: str
+    login: Json | None
+    accounts: t.Sequence[object] = ()
+
+
+def comparer(
+    ask: Ask, variables: BaseVariables, *, only_backups: bool = False
+) -> t.Callable[[t.Sequence[Comparison]], list[Picture]]:
+    """Returns a function that compares streams with their backups, as `assess` does.
 
     `only_backups`: as in the timeline, a loss that protects a set stays open until a backup run has accepted it.
     """
@@ -44,12 +55,15 @@ def comparer(ask: Ask, variables: BaseVariables, *, only_backups: bool = False) 
     if only_backups:
         known = {"last_picture": None, "given_up": [one for one in known["given_up"] if f" @ {PURGES}" in one]}
 
-    def compare(path: str, login: Json | None, accounts: t.Sequence[object] = ()) -> Picture:
-        options = {**known, **comparison.backups_in(own, path), "accounts": accounts, "sample_interval": 0}
-        found = ask(CLUSTER_INFO, {**options, "streams": False}, login)
-        if found.get("error") in comparison.UNUSABLE and known["last_picture"]:
+    def call(one: Comparison) -> Call:
+        options = {**known, **comparison.backups_in(own, one.path), "accounts": one.accounts, "sample_interval": 0}
+        return Call(one.account, {**options, "streams": False}, one.login)
+
+    def compare(wanted: t.Sequence[Comparison]) -> list[Picture]:
+        found = each(ask, CLUSTER_INFO, map(call, wanted))
+        if known["last_picture"] and any(one.get("error") in comparison.UNUSABLE for one in found):
             known["last_picture"] = None
-            return compare(path, login, accounts)
+            return compare(wanted)
         return found
 
     return compare

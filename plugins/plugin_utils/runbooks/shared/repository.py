@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 
 from ..report import Json, sentence_of
@@ -26,6 +26,11 @@ NO_BACKUPS = ("path_not_found", "path_not_backup", "set_not_found")
 _NO_SET = ("unfinished", "foreign")
 # Reasons with figures differ for each stream.
 _MOST = 20
+
+
+def account_path(repository: str, account: str) -> str:
+    """The directory of an account in a repository, which can be a URL."""
+    return f"{repository.rstrip('/')}/{account_directory_name(account)}"
 
 
 def store_login(own: BaseVariables) -> Json:

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import collections
 import glob
 import re
 import time
@@ -36,10 +37,10 @@ from ..report import (
 )
 from . import files, given_up, verdict
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
-from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, checked, has_failed
-from .repository import damaged_newer_sets, store_options
+from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, Call, checked, each, has_failed
+from .repository import damaged_newer_sets, store_login, store_options
 from .results import Backup, Backups, BackupSet, Merge, Moment, Restore, RestoredStream
-from .variables import ClusterVariables, connection_of
+from .variables import ClusterVariables, logins
 
 if t.TYPE_CHECKING:
     from typing_extensions import ReadOnly
@@ -135,6 +136,8 @@ class RestoreCall(t.TypedDict, total=False):
     into: str
     kind: str
     options: Json
+    #: Whether a stream of it copies from another account, which has to be restored first.
+    linked: bool
     intact: list[RestoredStream]
     #: Of one backup that was chosen for a point in time. Its module sees no later set that confirms it.
     recovery_point: str
@@ -239,7 +242,7 @@ def preview(
     `predict` stands in for that restore if an account cannot connect yet.
     """
     facts["sources"] = decide(facts)["sources"]
-    chosen = {source["account"]: _choose(ask, own, source["account"]) for source in facts["sources"]}
+    chosen = _choose(ask, own, [source["account"] for source in facts["sources"]])
     if "blocked" in facts:
         unusable = {account: sentence_of(info) for account, (_own, info) in chosen.items() if has_failed(info)}
         facts["blocked"].update({one["into"]: why for one in facts["sources"] if (why := unusable.get(one["account"]))})
@@ -255,32 +258,59 @@ def preview(
         options = {"temp_path": own["fetch_path"], **options, **({"as_of": own["as_of"]} if own["as_of"] else {})}
         facts["fetched_into"] = options["temp_path"]
     facts["planned_sets"] = {} if is_explicit(own) else _planned_sets(own, dict(zip(chosen, found)))
+    backups: dict[str, list[SourceBackup]] = collections.defaultdict(list)
+    for one in backups_of(facts, variable=f"{own['verb']}_streams"):
+        backups[one["into"]].append(one)
+    sources, linked = _origins_first(decide(facts)["sources"], [one for own in backups.values() for one in own])
+    calls: list[RestoreCall] = []
+    for source in sources:
+        variables, info = chosen[source["account"]]
+        calls.append(
+            {**_call(source, variables, options, info), "into": source["into"], "linked": source["account"] in linked}
+        )
+    predicted = [predict(call["into"], backups[call["into"]]) for call in calls]
+    asked = iter(
+        _run(ask, own, [call for call, one in zip(calls, predicted) if not one], store_options(own), check=True)
+    )
     previews: list[RestoreRun] = []
     restores: list[RestoreCall] = []
-    backups = backups_of(facts, variable=f"{own['verb']}_streams")
-    for source in _origins_first(decide(facts)["sources"], backups):
-        variables, info = chosen[source["account"]]
-        call = _call(source, variables, options, info)
-        login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
-        # The plan is stored, so the login is not among its options.
-        given = {**call["options"], "system": own["system"] or None, **store_options(own)}
-        module = STREAM_RESTORE if call["kind"] == "stream" else ACCOUNT_RESTORE
-        result = predict(source["into"], [one for one in backups if one["into"] == source["into"]]) or ask(
-            module, given, login, check=True
-        )
+    for source, call, result in zip(sources, calls, [one or next(asked) for one in predicted]):
         if "blocked" in facts and has_failed(result) and not result.get("streams"):
             facts["blocked"][source["into"]] = sentence_of(result)
             continue
         previews.append({"source": source, "result": _with_recovery_point(call, result)})
-        restores.append({"into": source["into"], **_as_planned(call, result)})
+        restores.append(_as_planned(call, result))
     facts["previews"] = previews
     return {**decide(facts), "sources": [run["source"] for run in previews], "restores": restores}
 
 
-def _origins_first(sources: list[Source], backups: t.Iterable[SourceBackup]) -> list[Source]:
-    """The restore of a mirror or a sourcing stream waits for its origin, which can be in another account."""
+def restore(ask: Ask, own: RestoreVariables, facts: RestoreFacts, _earlier: object) -> Restored:
+    """Carry out the restores of the plan."""
+    calls = [one for one in facts["decision"]["restores"] if one["kind"] != "none"]
+    return {"restored": _run(ask, own, calls, store_login(own), check=False)}
+
+
+def _run(ask: Ask, own: RestoreVariables, calls: t.Sequence[RestoreCall], store: Json, *, check: bool) -> list[Restore]:
+    """The plan is stored, so it has none of the logins that are added here."""
+    login, system = logins(own), own["system"] or None
+    # Only a restore of one source can be under another name.
+    module = STREAM_RESTORE if calls and calls[0]["kind"] == "stream" else ACCOUNT_RESTORE
+
+    def call(one: RestoreCall) -> Call:
+        # Another account could take the storage that a replaced stream frees for a moment.
+        alone = not check and (one["linked"] or one["options"]["on_conflict"] in _OVERWRITING)
+        return Call(one["into"], {**one["options"], "system": system, **store}, login(one["into"]), alone)
+
+    return each(ask, module, map(call, calls), check=check)
+
+
+def _origins_first(sources: list[Source], backups: t.Iterable[SourceBackup]) -> tuple[list[Source], set[str]]:
+    """The restore of a mirror or a sourcing stream waits for its origin, which can be in another account.
+
+    Also returns the accounts with such a stream.
+    """
     if len(sources) < 2:
-        return sources
+        return sources, set()
     # Ansible would compile much of the repository package in every run of every runbook.
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore import order  # noqa: PLC0415
 
@@ -288,7 +318,8 @@ def _origins_first(sources: list[Source], backups: t.Iterable[SourceBackup]) -> 
     for one in (one for one in backups if one["account"] in configs):
         configs[one["account"]].append(one.get("config") or {})
     levels = order.account_levels(configs)
-    return sorted(sources, key=lambda one: levels[one["account"]])
+    linked = {account for account, own in configs.items() if any(map(order.external_origins, own))}
+    return sorted(sources, key=lambda one: levels[one["account"]]), linked
 
 
 def is_explicit(request: RestoreVariables | RestoreFacts) -> bool:
@@ -296,20 +327,25 @@ def is_explicit(request: RestoreVariables | RestoreFacts) -> bool:
     return bool(request.get("before")) or request.get("set") not in ("", "latest", None)
 
 
-def _choose(ask: Ask, own: RestoreVariables, account: str) -> tuple[RestoreVariables, Backups]:
-    """The variables that select an account's backups, and those backups. An earlier plan fixes what is the latest."""
-    planned = None if is_explicit(own) else _given_sets(own).get(account)
-    if planned is None:
-        return own, _stored(ask, own, account)
-    if not (isinstance(planned, dict) and planned.get("set") and planned.get("finished_at")):
-        raise InputError(f"{own['verb']}_planned_sets has no set and finished_at for {account}. Run a new plan.")
-    own = {**own, "set": planned["set"]}
-    found = _stored(ask, own, account)
-    if has_failed(found) or set_of(found) == planned["set"]:
-        return own, found
+def _choose(ask: Ask, own: RestoreVariables, accounts: t.Sequence[str]) -> dict[str, tuple[RestoreVariables, Backups]]:
+    """The variables that select each account's backups, and those backups. An earlier plan fixes what is the latest."""
+    given = {} if is_explicit(own) else _given_sets(own)
+    planned = {account: given[account] for account in accounts if given.get(account) is not None}
+    for account, one in planned.items():
+        if not (isinstance(one, dict) and one.get("set") and one.get("finished_at")):
+            raise InputError(f"{own['verb']}_planned_sets has no set and finished_at for {account}. Run a new plan.")
+    chosen = dict.fromkeys(accounts, own)
+    chosen.update({account: {**own, "set": one["set"]} for account, one in planned.items()})
+    found = _stored(ask, chosen)
     # A continuous backup has superseded the set with one that also has later changes.
-    own = {**own, "set": "", "before": planned["finished_at"]}
-    return own, _stored(ask, own, account)
+    superseded: dict[str, RestoreVariables] = {
+        account: {**own, "set": "", "before": one["finished_at"]}
+        for account, one in planned.items()
+        if not has_failed(found[account]) and set_of(found[account]) != one["set"]
+    }
+    chosen.update(superseded)
+    found.update(_stored(ask, superseded))
+    return {account: (chosen[account], found[account]) for account in accounts}
 
 
 def _given_sets(own: RestoreVariables) -> Json:
@@ -332,8 +368,9 @@ def planned_entries(planned: t.Mapping[str, Json]) -> list[str]:
 
 def _planned_sets(own: RestoreVariables, infos: t.Mapping[str, Backups]) -> Json:
     """The value of `planned_sets` with which a later run restores the same backups."""
+    given = _given_sets(own)
     return {
-        account: _given_sets(own).get(account) or {"set": name, "finished_at": time_text(_finished(one))}
+        account: given.get(account) or {"set": name, "finished_at": time_text(_finished(one))}
         for account, info in infos.items()
         if (name := set_of(info))
         for one in info["sets"]
@@ -346,15 +383,22 @@ def _finished(one: BackupSet) -> int:
     return values.moment(one["finished_at"], "finished_at") + round(one.get("clock_offset", 0) * SECOND)
 
 
-def _stored(ask: Ask, own: RestoreVariables, account: str) -> Backups:
-    """The backups of an account in the chosen set. A directory that jetstream_salvage wrote has them without sets."""
-    path = f"{own['repository']}/{account_directory_name(account)}"
-    chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
-    found = ask(BACKUP_INFO, {"path": path, **chosen, **store_options(own)})
-    if found.get("backups") or own["set"] or own["before"] or store_options(own):
-        return found
-    plain = ask(BACKUP_INFO, {"path": path})
-    return plain if plain.get("backups") and not plain.get("sets") else found
+def _stored(ask: Ask, chosen: t.Mapping[str, RestoreVariables]) -> dict[str, Backups]:
+    """The backups of each account in its chosen set. A directory that jetstream_salvage wrote has them without sets."""
+    paths = {account: f"{own['repository']}/{account_directory_name(account)}" for account, own in chosen.items()}
+
+    def call(account: str, own: RestoreVariables) -> Call:
+        which = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
+        return Call(account, {"path": paths[account], **which, **store_options(own)})
+
+    found = dict(zip(chosen, each(ask, BACKUP_INFO, map(call, chosen, chosen.values()))))
+    empty = [
+        account
+        for account, own in chosen.items()
+        if not (found[account].get("backups") or own["set"] or own["before"] or store_options(own))
+    ]
+    plain = zip(empty, each(ask, BACKUP_INFO, (Call(account, {"path": paths[account]}) for account in empty)))
+    return {**found, **{account: one for account, one in plain if one.get("backups") and not one.get("sets")}}
 
 
 def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
@@ -442,7 +486,7 @@ def take_results(facts: RestoreFacts, done: Restored) -> None:
     """Add `runs`: the restore of each source."""
     decision = facts.get("decision") or {}
     facts["runs"] = []
-    results = iter(done["restored"])
+    results = iter(done.get("restored", ()))
     for source, call in zip(decision.get("sources") or (), decision.get("restores") or ()):
         result: Restore | None = {"streams": []} if call.get("kind") == "none" else next(results, None)
         if result is None:

@@ -29,6 +29,7 @@ class Result(t.TypedDict, total=False):
     duration: float
     #: In a loop: what the module ran for.
     item: str
+    place: str
 
 
 class Peer(t.TypedDict, total=False):
@@ -531,6 +532,7 @@ class Vanished(t.TypedDict, total=False):
 
 class AccountBackup(Result, total=False):
     path: str
+    account: str
     set: str
     bytes: int
     summary: dict[str, int]
@@ -834,6 +836,7 @@ class Accounts(Result, total=False):
     aliases: dict[str, str]
     uncovered: dict[str, str]
     jwts: int
+    prunable: bool
     logins: dict[str, AccountLogin]
     owners: dict[str, str]
     deleted: dict[str, list[str]]

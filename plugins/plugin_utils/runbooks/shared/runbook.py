@@ -31,6 +31,11 @@ class Runbook(t.Generic[V, F, D]):
     #: Where a plan writes, beside the report. Modules that have checked that in the plan's check mode are left out.
     outputs: t.Callable[[V, D], t.Iterable[Output]] | None = None
     act: t.Callable[[StepRunner[t.Any, D]], None] | None = None
+    #: The parts that call modules for each account, by the names of their task files. Each gets what the earlier parts
+    #: have returned, and returns the results of its modules.
+    parts: t.Mapping[str, t.Callable[[Ask, V, F, t.Any], t.Mapping[str, object]]] = dataclasses.field(
+        default_factory=dict
+    )
     #: Without it, what the tasks registered becomes facts as it is.
     take_results: t.Callable[[F, t.Any], None] | None = None
     look_again: t.Callable[[Ask, V, F], None] | None = None

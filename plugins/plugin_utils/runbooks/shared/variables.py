@@ -50,6 +50,8 @@ class BaseVariables(t.TypedDict, total=False):
     #: The actions add these.
     verb: str
     credentials_dir: str
+    #: `jetstream_accounts`, of which the role's own list can be a selection.
+    all_accounts: list[Account]
     #: The names of the accounts that come from that directory.
     discovered: list[str]
     kubernetes: Kubernetes
@@ -86,7 +88,7 @@ def check_accounts(accounts: t.Any, name: str) -> list[Json]:
     """The accounts in a variable: each with its `name` and connection options. Raises InputError."""
     if not isinstance(accounts, t.Sequence) or isinstance(accounts, str):
         raise InputError(f"{name} must be a list of dicts, each with name and connection options.")
-    found: list[Json] = []
+    found: dict[str, Json] = {}
     for index, entry in enumerate(accounts):
         given = entry.get("name") if isinstance(entry, t.Mapping) else None
         if isinstance(given, (bool, float)):
@@ -94,11 +96,17 @@ def check_accounts(accounts: t.Any, name: str) -> list[Json]:
         if not isinstance(given, (str, int)) or not str(given).strip():
             raise InputError(f"{name}[{index}] has no name. Each entry must be a dict that includes the account name.")
         own = str(given)
-        if any(other["name"] == own for other in found):
+        if own in found:
             raise InputError(f"{name}: the account {own} is listed twice.")
         check_connection({key: value for key, value in entry.items() if key != "name"}, f"{name}[{index}] ({own})")
-        found.append({**entry, "name": own})
-    return found
+        found[own] = {**entry, "name": own}
+    return list(found.values())
+
+
+def logins(own: BaseVariables, system: t.Mapping[str, t.Any] | None = None) -> t.Callable[[str], Json | None]:
+    """`connection_of` for many accounts. Without a list of accounts, each has the connection of the play."""
+    entries = {str(one.get("name")): [one] for one in own["accounts"]}
+    return lambda name: connection_of(entries.get(name, own["accounts"]), name, system or {}) if entries else None
 
 
 def connection_of(
