@@ -34,6 +34,7 @@ _OURS = re.compile(r"latest|(?:backup|manifest|checked|drill)\.json|stream\.(?:t
 _ENCODED = re.compile(r"%(?:[0-9A-F]{2}|~[0-9a-f]{32}$)")
 #: An NKey's ID after the letter for its role: an Ed25519 public key, or the hash of an ML-DSA-44, -65 or -87 key.
 KEY_ID = "(?:[A-Z2-7]{55}|PQ2[A-Z2-7]{56}|PQ3[A-Z2-7]{81}|PQ5[A-Z2-7]{107})"
+_ACCOUNT_ID = re.compile(f"A{KEY_ID}")
 # In bytes. Hidden directories are named after the account's directory and have longer names.
 _LONGEST_ACCOUNT = 220
 _KEPT = 180
@@ -103,7 +104,7 @@ def child(parent: str, name: object, *, ours: bool = False) -> str:
 
 def is_account_id(account: str) -> bool:
     """Whether it is the ID of an account's key, which identifies the account in operator mode."""
-    return re.fullmatch(f"A{KEY_ID}", account) is not None
+    return _ACCOUNT_ID.fullmatch(account) is not None
 
 
 def account_directory_name(account: str) -> str:

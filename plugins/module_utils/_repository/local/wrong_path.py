@@ -161,17 +161,13 @@ def account_path(path: str) -> str:
     """
     if exists(path):
         return path
-    account = account_of(os.path.basename(path))
-    found = []
-    for directory in _hint(_children, os.path.dirname(path)) or ():
-        names = (account, account_of(os.path.basename(directory)))
-        try:
-            first = newest(listed_sets(directory))
-        except UnreadableError:
-            if any(map(is_account_id, names)):
-                raise
-            continue  # Of two names for one account, one is its id.
-        if first and first.about and all(map(first.about.of, names)):
+    parent, own = os.path.split(path)
+    # Of two names for one account, exactly one is its ID. So most repositories have no directory to open.
+    is_id, found = is_account_id(own), []
+    for name in [one for one in _hint(names_in, parent) or () if is_account_id(one) != is_id]:
+        directory = os.path.join(parent, name)
+        first = not name.startswith(".") and is_dir(directory, follow=False) and newest(listed_sets(directory))
+        if first and first.about and first.about.of(account_of(own)) and first.about.of(account_of(name)):
             found.append(directory)
     return found[0] if len(found) == 1 else path
 
