@@ -71,6 +71,8 @@ class Context:
     started: float = dataclasses.field(default_factory=time.monotonic)
     #: For each entry in `accounts` that has tried to log in: its account ID, and the error, if any.
     logins: dict[str, tuple[str, str]] = dataclasses.field(default_factory=dict)
+    #: Whether this process goes on to other accounts.
+    in_batch: bool = False
 
     @property
     def took(self) -> float:
@@ -299,7 +301,7 @@ def _result(program: _Program, call: _Call, show_progress: t.Callable[[], None],
         if params.get("result_file"):
             check_result_file(params["result_file"])
         show_progress()
-        work = program.work(Context(params, module.check_mode, options))
+        work = program.work(Context(params, module.check_mode, options, in_batch=in_batch))
         outcome = asyncio.run(_interruptible(work, once=in_batch))
         if program.says is not None and outcome.failure is None:
             outcome = dataclasses.replace(outcome, sentence=program.says(outcome, module.check_mode))

@@ -134,7 +134,8 @@ def account_of(directory: str, known: t.Iterable[str] = ()) -> str:
 
     If the name does not come from `account_directory_name`, return it unchanged. Do not use the result in a path.
     """
-    for name in known:
+    # Only a name that was cut cannot be decoded.
+    for name in known if "%~" in directory else ():
         if name and account_directory_name(name) == directory:
             return name
     if not _ENCODED.search(directory):

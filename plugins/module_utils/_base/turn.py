@@ -28,10 +28,12 @@ class Turn:
     def __init__(self) -> None:
         self.is_granted: t.Callable[[], bool] = lambda: True
 
-    async def wait(self) -> None:
-        """Return when this call has the turn."""
+    async def wait(self) -> float:
+        """Return when this call has the turn, with the seconds that it has waited."""
+        began = time.monotonic()
         for pause in self._pauses():
             await asyncio.sleep(pause)
+        return time.monotonic() - began
 
     def block(self, stop: t.Callable[[], bool] | None) -> None:
         """The same in a thread. It also returns when `stop` is true."""

@@ -141,6 +141,18 @@ class System:
                 await self.connection.unsubscribe(subscription)
         return collector
 
+    async def has_same_servers(self, known: t.AbstractSet[str], *, clustered: bool) -> bool:
+        """Return whether the servers with these IDs respond, and no other member. A restart changes a server's ID."""
+
+        def enough(got: Collector) -> bool:
+            return known <= got.heads.keys() and (not clustered or all_members(got))
+
+        quiet = self._patience.seconds
+        heard = await self.connection.repeated(
+            lambda: self.gather("RAFTZ", enough=enough, quiet=quiet, limit=4 * quiet), whole=True
+        )
+        return heard.heads.keys() == known
+
     async def probe(self) -> Sample:
         """Return a light sample: servers, meta group and routes. Raises NotSystemAccountError if nobody answers."""
         return await self.connection.repeated(self._probe, whole=True)

@@ -92,8 +92,7 @@ class AccountRestore:
         if resets:
             members = await self._with_selected_consumers(members)
         self._sizes = {one.name: self._downloads.sizes.get(one.path) or bytes_in(one.path) for one in members}
-        if self._needs_turn():
-            await turn.wait()
+        await self._wait_for_turn()
         target = await with_hubs(self._session.js, await look_at_target(self._session.js))
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
@@ -203,11 +202,15 @@ class AccountRestore:
         times = self._options.until_ns, self._options.stream.selection.until_ns
         return with_recovery_point(result, min(filter(None, times), default=None), behind)
 
-    def _needs_turn(self) -> bool:
+    async def _wait_for_turn(self) -> None:
         """The servers' limit on concurrent restores is for all accounts together."""
-        js = self._session.js
+        js, strays = self._session.js, self._options.stream.strays
         share = js.line.parallel_restores(js.has_peers) // WORKERS
-        return sum(self._sizes.values()) > LITTLE or (len(self._sizes) > share and not self._check)
+        needs_turn = sum(self._sizes.values()) > LITTLE or (len(self._sizes) > share and not self._check)
+        if needs_turn and await turn.wait() > 1 and strays:
+            # A server can have returned meanwhile. As at the start, a broken system login stops no restore.
+            with contextlib.suppress(NatsError):
+                await strays.start()
 
     def _parallel(self) -> int:
         js = self._session.js

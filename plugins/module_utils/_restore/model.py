@@ -305,6 +305,9 @@ class Strays(t.Protocol):
     #: Whether it sees the servers that get the restore.
     sees_server: bool
 
+    async def start(self) -> None:
+        """Take the looks of the start again. Raises NatsError."""
+
     def unloadable(self, stream: str, backup: str) -> Json | None:
         """The entry of `unloadable_streams` for a stream, with a remedy that uses the backup at this address."""
 

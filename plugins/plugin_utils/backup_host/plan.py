@@ -22,7 +22,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.proxies im
     python_proxy,
     through,
 )
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import backup, backup_parts, hooks, notifications
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import (
+    backup,
+    backup_parts,
+    hooks,
+    notifications,
+)
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
 from . import needs

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import contextlib
+import time
 import typing as t
 
 from ..._base.connection_options import INHERITED
@@ -17,7 +18,7 @@ from ..._cluster.picture.model import Picture
 from ..._cluster.watch import Watch, open_watch
 from ..._nats.errors import NatsError
 from ..._nats.model import Json
-from ..._nats.options import make_options
+from ..._nats.options import Options, make_options
 from ..._nats.session import Session
 from ..._restore.model import Orphan, StrayCopy
 from ..._snapshot.states import Key, State
@@ -25,12 +26,17 @@ from ..module import Context
 
 # Seconds between the looks that confirm a stray copy.
 _INTERVAL = 1.0
+# Seconds for which the accounts of a batch share a look that has found nothing.
+_SHARED_FOR = 60.0
+#: By the system account's connection: when this process took that look, and the look.
+_all_clear: dict[Options, tuple[float, Picture]] = {}
 
 
 class _Seen:
     """The stray copies of the account of a session, and the orphaned replicas of all accounts."""
 
-    def __init__(self, watch: Watch, session: Session) -> None:
+    def __init__(self, watch: Watch, session: Session, *, shares: bool) -> None:
+        self._shares = shares
         self._watch = watch
         self._session = session
         self._confirmed: set[str] = set()
@@ -40,7 +46,12 @@ class _Seen:
 
     async def start(self) -> None:
         """Look until it is clear which streams have some."""
-        found, picture = await strays.lasting(self._watch, await self._watch.look(), self._strays, _INTERVAL)
+        found, picture = dict[Key, strays.Stray](), await self._shared_look()
+        if picture is None:
+            began = time.monotonic()
+            found, picture = await strays.lasting(self._watch, await self._watch.look(), self._strays, _INTERVAL)
+            if self._shares and not found and _is_all_clear(picture):
+                _all_clear[self._watch.system.connection.options] = began, picture
         own = self._account(picture)
         self.sees_server = self._sees_server(picture)
         every = unloadable.unloadable_in(picture) if self.sees_server else ()
@@ -51,6 +62,22 @@ class _Seen:
             for (account, name), one in found.items()
             if one.word == strays.LEFT_OVER and one.has_more and not strays.follow_meta_log(picture, one.copies)
         )
+
+    async def _shared_look(self) -> Picture | None:
+        """The look of an earlier account, if it shows nothing about this one and the same server processes respond.
+
+        A look lists the streams of all accounts, so one for each would take quadratic time. Replicas become orphaned or
+        unloadable only when a server starts or returns.
+        """
+        system = self._watch.system
+        began, picture = _all_clear.pop(system.connection.options, (0.0, None))
+        if picture is None or time.monotonic() - began > _SHARED_FOR:
+            return None
+        known = {one.server_id for one in picture.servers if one.alive}
+        if not await system.has_same_servers(known, clustered=bool(picture.meta)) or await self._strays(picture):
+            return None
+        _all_clear[system.connection.options] = began, picture
+        return picture
 
     def _account(self, picture: Picture) -> str:
         return picture.accounts.get(self._session.account, self._session.account)
@@ -89,6 +116,13 @@ class _Seen:
         return StrayCopy(_states(stray), left_over, known, used, lead, strays.values(picture, stray))
 
 
+def _is_all_clear(picture: Picture) -> bool:
+    """Whether a look could have found everything, and has found nothing."""
+    healthy = all(one.health == "ok" and not one.unlisted for one in picture.servers if one.alive)
+    has_leader = not picture.meta or bool(picture.meta.leader)
+    return healthy and has_leader and not unloadable.unloadable_in(picture)
+
+
 def _states(stray: strays.Stray) -> tuple[State, ...]:
     return tuple(
         State("", stray.stream.name, one.messages, one.first_seq, one.last_seq, one.first_ts, one.last_ts)
@@ -106,7 +140,7 @@ async def watching_strays(context: Context, session: Session) -> t.AsyncIterator
     options = make_options(given) if session.js.clustered or session.js.linked else None
     async with contextlib.AsyncExitStack() as stack:
         try:
-            seen = _Seen(await open_watch(options or make_options(given), stack), session)
+            seen = _Seen(await open_watch(options or make_options(given), stack), session, shares=context.in_batch)
             await seen.start()
         except NatsError as exc:
             text = f"Could not check for diverged replicas or unloadable streams with the system option: {exc}"
