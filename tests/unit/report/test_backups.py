@@ -356,12 +356,12 @@ FAR = "s3://far"
 
 def night(*, copied: Any = None, thinned: Any = None, pruned: Any = None, changed: bool = True, **own: Any) -> Any:
     """The report of a backup of one stream, with the results of the copy and of the two prunes."""
-    backed = {"changed": changed, "summary": {"transferred": 1}, "set": SET, "__backup_into": ["/repo", "APP"]}
+    backed = {"changed": changed, "summary": {"transferred": 1}, "set": SET, "place": "/repo", "item": "APP"}
     done = {
         "backed": [backed],
-        "copied": [{**copied, "__backup_place": FAR}] if copied else [],
-        "thinned": [{**thinned, "__backup_old": [FAR, "APP"]}] if thinned else [],
-        "pruned": [{**pruned, "__backup_account": "APP"}] if pruned else [],
+        "copied": [{**copied, "place": FAR}] if copied else [],
+        "thinned": [{**thinned, "place": FAR, "item": "APP"}] if thinned else [],
+        "pruned": [{**pruned, "item": "APP"}] if pruned else [],
     }
     host = Host(backup_info={"sets": [{**NEWEST, "newest": False}, {**NEWEST, "account_id": "ACC1"}]})
     return play("backup", host, done, **{"copies": [{"dest": FAR}], "run": "", **own})

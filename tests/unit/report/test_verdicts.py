@@ -237,7 +237,7 @@ def test_a_drill_names_failed_backups_and_the_rest_of_a_sample():
 
 
 def test_a_backup_says_that_it_could_not_compare_the_replicas():
-    backed = {"__backup_into": ["/r", "APP"], "summary": {"unchanged": 1}}
+    backed = {"place": "/r", "item": "APP", "summary": {"unchanged": 1}}
     done = {"backed": [backed], "copied": [], "thinned": [], "pruned": []}
     report = play("backup", Host(cluster_info=REFUSED), done, system={"user": "sys"}, run="1", copies=[])
     assert report["sentence"] == Mentions("Not checked:", "replicas", "(The password was refused)")
