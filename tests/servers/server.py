@@ -278,7 +278,7 @@ class Server(Endpoint):
             block = {"name": self.cluster_name, "listen": f"{self.host}:{self.cluster_port}", "routes": self.routes()}
             config["cluster"] = {**block, **config.get("cluster", {})}
         path = self.root / "server.json"
-        path.write_text(json.dumps(config, indent=1), encoding="utf-8")
+        path.write_text(json.dumps(config, indent=1, ensure_ascii=False), encoding="utf-8")
         path.chmod(0o600)
         return path
 

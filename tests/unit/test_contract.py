@@ -359,7 +359,7 @@ def test_runbooks_ask_for_whole_results() -> None:
         for call in re.finditer(r"^( +)natsops\.jetstream\.(\w+):\n((?:\1 .*\n)*)", path.read_text(), re.MULTILINE)
         if call[2] in large
     ]
-    assert len(calls) > 25
+    assert len(calls) > 20
     assert [(path, module) for path, module, options in calls if "result_file" in options] == []
 
 

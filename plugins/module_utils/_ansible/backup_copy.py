@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
-import functools
 import os
+import threading
 import typing as t
 
+from .._base.batch import WORKERS
 from .._base.files import UnreadableError
 from .._base.lookup import is_dir
 from .._base.notes import Note
 from .._base.paths import account_directory_name, account_of
+from .._base.threads import once, overlapping
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.account_records import KINDS, AccountRecords
@@ -35,7 +37,7 @@ from .._repository.remote.upload import SetUpload, Upload
 from .._repository.selection import Shard, shard_of
 from .._repository.transfer import optional_record
 from .._store.opening import open_store
-from .._store.place import Place, StoreError, parse_place
+from .._store.place import LOST, Place, StoreError, parse_place
 from .._store.store import Store
 from .argspec import COPIES, CRITICAL, PROGRESS, SHARD, ArgumentSpec, critical
 from .backup_prune import sets_directory
@@ -62,6 +64,9 @@ BACKUP_COPY = ArgumentSpec(
         **PROGRESS,
     }
 )
+
+# Errors of a store that say nothing about the other accounts.
+_OF_ONE_ACCOUNT = ("store_denied", "store_archived", "wrong_key", *LOST)
 
 
 async def backup_copy(context: Context) -> Outcome:
@@ -109,7 +114,7 @@ def _copy(context: Context) -> Outcome:
     store = open_store(params["dest"], login_of(params))
     own = {"parallel": parallel, "check": context.check_mode, "resend": params["resend"]}
     options = dataclasses.replace(copy_options(store, params), **own, every=params["sets"] == "all")
-    locks, identities = options.locks, functools.cache(lambda: keys(params))
+    locks, identities = options.locks, once(lambda: keys(params))
     critical(params)  # An unknown kind is refused before anything is sent.
     heirs = {path: Heir(identities, _given_up(params["given_up"], path)) for path in paths}
     copied: list[Json] = []
@@ -123,22 +128,40 @@ def _copy(context: Context) -> Outcome:
             require_mounted(path, store)
     except StoreError as exc:
         failure = exc
-    for path in () if failure else paths:
+    unavailable = threading.Event()
+    failed_here = set(map(account_directory_name, params["shard_failed"]))
+
+    def send(path: str) -> Exception | None:
         source, target = DirectoryRepository(path), StoreRepository(store, os.path.basename(path), identities, options)
-        stale = target.account in map(account_directory_name, params["shard_failed"])
+        if unavailable.is_set():
+            return None
         try:
-            upload = done[path] = (
-                ShardUpload(source, target, options, heirs[path], ShardRun(shard, params["shard_run"], stale))
+            done[path] = (
+                ShardUpload(
+                    source,
+                    target,
+                    options,
+                    heirs[path],
+                    ShardRun(shard, params["shard_run"], target.account in failed_here),
+                )
                 if shard
                 else SetUpload(source, target, options, heirs[path])
             )
-            upload.run()
-        except StoreError as exc:
-            failure = exc
-            break  # The other accounts would wait for the same place.
-        except (BackupError, UnreadableError) as exc:
-            failure, foreign = failure or exc, foreign or exc.error == "store_other_repository"
+            done[path].run()
+        except (StoreError, BackupError, UnreadableError) as exc:
+            if isinstance(exc, StoreError) and exc.error not in _OF_ONE_ACCOUNT:
+                unavailable.set()  # The other accounts would wait for the same place.
+            return exc
+        return None
+
+    wanted = [] if failure else paths
+    for path, error in zip(wanted, overlapping(send, wanted, min(WORKERS, parallel))):
+        if isinstance(error, StoreError) and not isinstance(failure, StoreError):
+            failure = error
+        failure, foreign = failure or error, foreign or getattr(error, "error", "") == "store_other_repository"
+        if error or path not in done:
             continue
+        upload = done[path]
         reached = reached or bool(upload.there)
         account, newest[path] = account_of(os.path.basename(path)), max(upload.there, default="")
         failure = failure or next((one.failure for one in upload.copied if one.failure), None)
@@ -178,7 +201,7 @@ def _copy(context: Context) -> Outcome:
         for note in loss_notes(heir.vanished)
     ]
     warnings += [note.reworded(note, account=account) for account, heir in by_account.items() for note in heir.notes]
-    warnings += [*(note for one in done.values() for note in one.warnings), *notes, *store.place.doubts]
+    warnings += [*(note for path in sorted(done) for note in done[path].warnings), *notes, *store.place.doubts]
     return Outcome(bool(copied) or records, values, warnings=tuple(warnings), sentence=sentence, failure=failure)
 
 

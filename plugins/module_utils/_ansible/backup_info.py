@@ -117,7 +117,7 @@ def _info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     has_streams = any(row.entry["stream"] for row in rows)
     listed, of_reader = (
         [row.passed if has_streams else row.entry for row in rows],
-        {one: one.sets() for one in found.readers},
+        dict(zip(found.readers, found.each(lambda one: one.sets()))),
     )
     path, sets = found.path, [entry for own in of_reader.values() for entry in own]
     opened = all(one.opens for one in found.readers)

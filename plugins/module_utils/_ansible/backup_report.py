@@ -63,7 +63,8 @@ def _report(params: t.Mapping[str, t.Any], dest: str, check: bool, stop: Stop) -
     limits = Limits(params["max_age"], params["max_unverified"], time.time())
     found = open_accounts(params)
     overview = overview_of(found, title=params["title"], limits=limits)
-    warnings = [note for one in zip(found.readers, overview["accounts"]) for note in _add_timeline(*one, stop)]
+    accounts = dict(zip(found.readers, overview["accounts"]))
+    warnings = [note for notes in found.each(lambda one: _add_timeline(one, accounts[one], stop)) for note in notes]
     stem = dest[: -len(_SUFFIX)]
     files = {
         f"{stem}.json": json.dumps(overview, sort_keys=True) + "\n",
@@ -112,14 +113,18 @@ def open_accounts(params: t.Mapping[str, t.Any]) -> Selection:
 def overview_of(found: Selection, *, title: str = "", limits: Limits) -> Json:
     """The content of a report. Raises PathError, StoreError."""
     overview = Overview(len(found.readers))
-    accounts = [one.overview(overview) for one in found.readers]
-    for reader, account in zip(found.readers, accounts):
+
+    def described(reader: RepositoryReader) -> Json:
+        account = reader.overview(overview)
         cells = (cell for row in account["streams"] for cell in row["cells"].values())
-        if not (any(one["continuous"] for one in account["sets"]) or any("since" in cell for cell in cells)):
-            continue  # Full backups are only points in time, which the sets show.
-        current = {row["stream"]: (row["newest"] or {}).get("current_at") or "" for row in account["streams"]}
-        account.update(describe_window(account["sets"], reader.history(window=True), current))
-    return make_overview(found.path, accounts, overview.disk, title=title, limits=limits)
+        # Full backups are only points in time, which the sets show.
+        if any(one["continuous"] for one in account["sets"]) or any("since" in cell for cell in cells):
+            current = {row["stream"]: (row["newest"] or {}).get("current_at") or "" for row in account["streams"]}
+            account.update(describe_window(account["sets"], reader.history(window=True), current))
+        return account
+
+    accounts = list(found.each(described))
+    return make_overview(found.path, accounts, sum(overview.sizes), title=title, limits=limits)
 
 
 def _accounts(given: str) -> tuple[str, list[str], list[str]]:

@@ -424,7 +424,7 @@ def _failure(failure: Exception, values: Json) -> Json:
         # Nothing of ours: a defect or the system's refusal; the traceback goes with it.
         exception = safe_values("".join(traceback.format_exception(type(failure), failure, failure.__traceback__)))
         message = safe_line(f"{type(failure).__name__}: {failure}")
-        return {**values, "msg": message, "error": "unexpected", "exception": exception}
+        return dict(values, msg=message, error="unexpected", exception=exception)
     err_code = getattr(failure, "err_code", None)
     if err_code is not None:
         values["err_code"] = err_code

@@ -10,5 +10,5 @@ from __future__ import annotations
 BATCH = "NATSOPS_BATCH"
 #: A list. Each entry has `account`, the `options` of the module, and `alone` as in `pool.Jobs`.
 CALLS = "calls"
-#: How many calls run at once.
+#: How many accounts are worked on at once. Modules that read all accounts in an object store keep to it too.
 WORKERS = 4

@@ -6,22 +6,28 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import os
+import resource
 import time
 import typing as t
 
 from .files import AnyPath, closing, open_directory, take_lock
 
 # Open until the module ends.
-_held: list[int] = []
+_held = collections.deque[int]()
 
 
 def hold(path: AnyPath) -> None:
     """Say that this process reads a directory, until it ends or calls `release_held`.
 
-    Some network file systems have no such locks. Then nothing is said.
+    Some network file systems have no such locks. Then nothing is said. A run over hundreds of accounts would have no
+    file descriptor left, so it lets go of the directories that it has read first.
     """
+    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+    if 0 < limit // 2 <= len(_held):
+        os.close(_held.popleft())
     with contextlib.suppress(OSError):
         descriptor = open_directory(path)
         _held.append(descriptor)

@@ -7,7 +7,9 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 import contextlib
+import functools
 import itertools
 import os
 import queue
@@ -18,6 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 Job = t.Callable[[], None]
 T = t.TypeVar("T")
+R = t.TypeVar("R")
 _MOST = 16
 
 
@@ -42,6 +45,34 @@ def read_ahead(items: t.Iterable[T]) -> t.Iterator[t.Iterator[T]]:
                 yield from ready
 
         yield each()
+
+
+def overlapping(function: t.Callable[[T], R], items: t.Iterable[T], at_once: int) -> t.Iterator[R]:
+    """As `map`, for work that waits for the network. No further call starts once one has raised its error here."""
+    if at_once < 2:
+        yield from map(function, items)
+        return
+    with ThreadPoolExecutor(at_once) as pool:
+        # A few more than there are threads, so that one slow call does not leave them idle.
+        coming = (pool.submit(function, item) for item in items)
+        started = collections.deque(itertools.islice(coming, 4 * at_once))
+        try:
+            while started:
+                yield started.popleft().result()
+                started.extend(itertools.islice(coming, 1))
+        finally:
+            pool.shutdown(cancel_futures=True)
+
+
+def once(function: t.Callable[[], T]) -> t.Callable[[], T]:
+    """As `functools.cache`, but threads that come at the same time do not each call the function."""
+    cached, lock = functools.cache(function), threading.Lock()
+
+    def call() -> T:
+        with lock:
+            return cached()
+
+    return call
 
 
 class Worker:

@@ -43,6 +43,10 @@ class Checks(t.TypedDict, total=False):
     results: list[Checked]
 
 
+class Seen(t.TypedDict):
+    seen: Checks
+
+
 class Variables(BaseVariables, total=False):
     level: str
     max_duration: float
@@ -83,7 +87,7 @@ def decide(facts: Facts) -> BaseDecision:
     return {"plan": plan, "confirmed": True}
 
 
-def check(ask: Ask, own: Variables, facts: Facts, _earlier: object) -> dict[str, Checks]:
+def check(ask: Ask, own: Variables, facts: Facts, _earlier: object) -> Seen:
     """Verify each account's latest backup set and recovery window."""
     full = own["level"] == "full"
     options = {**store_login(own), "as_of": own["as_of"] or None, "set": "latest", "verify": own["level"]}

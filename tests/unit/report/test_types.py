@@ -166,7 +166,7 @@ def options_of(verb: str) -> set[str]:
 def test_roles_have_each_variable_of_their_types() -> None:
     options = {verb: options_of(verb) for verb in engine.VERBS}
     shared = set(variables.ClusterVariables.__annotations__)
-    of_actions = {"verb", "kubernetes", "hosts", "run", "check_mode", "credentials_dir", "discovered"}
+    of_actions = {"verb", "kubernetes", "hosts", "run", "check_mode", "credentials_dir", "discovered", "all_accounts"}
     assert shared - set().union(*options.values()) == of_actions
     unknown = {verb: keys_of(engine.runbook_of(verb).look, "own") - shared - options[verb] for verb in options}
     # These two get their types from site_status and restore, and ask for these keys with get().
@@ -189,6 +189,9 @@ def test_tasks_of_a_role_use_only_keys_of_its_types(verb: str) -> None:
     registered = set(task["vars"].get("common_done") or ())
     if runbook.act:
         registered = registered - {"runner"} | {"steps"}
+    if runbook.parts:
+        assert set(re.findall(r"part: (\w+)", text)) == set(runbook.parts)
+        registered = (registered - {"parts"}).union(*(keys_of(part, "return") for part in runbook.parts.values()))
     taken = keys_of(runbook.take_results, "done") if runbook.take_results else set()
     assert registered <= known["facts"] | taken
 

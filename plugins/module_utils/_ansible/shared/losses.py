@@ -16,8 +16,10 @@ import re
 import typing as t
 
 from ..._backup.continuity import with_answers
+from ..._base.batch import WORKERS
 from ..._base.notes import Note
 from ..._base.paths import is_address
+from ..._base.threads import overlapping
 from ..._base.times import parse_ns, time_text
 from ..._cluster.accounts import AccountIndex
 from ..._cluster.findings.losses import NOT_COMPARED, PURGES, Accepted, Earlier, Losses, find_losses
@@ -40,6 +42,7 @@ from . import inventory
 from .inventory import History
 
 if t.TYPE_CHECKING:
+    from ..._repository.timeline.search import Search
     from .place_streams import StoredHistory
 
 _BETWEEN, _AT = " > ", " @ "
@@ -153,9 +156,11 @@ class Comparison:
         for is_current in (True, False):
             for one in newest(one for one in known.backups if (self._ended(one) == math.inf) == is_current):
                 self._add(one)
-        for history in self._by_path.values():
+        histories = list(self._by_path.values())
+        for history, search in zip(histories, overlapping(self._search, histories, WORKERS if self._remote else 1)):
             self._add_noted(history)
-            self._add_timeline(history)
+            if search is not None:
+                self._add_timeline(history, search)
         for state in (one for one in (last.states if last else ()) if only in ("", one.account)):
             pictured = Earlier(state, last.taken if last else 0, proves=bool(self._proven))
             self._sources.append(_Source(pictured, self._newest.get(state.key)))
@@ -194,7 +199,7 @@ class Comparison:
         """Add the sets that backup runs have protected, and the losses that were accepted there."""
         if (about := history.sets[-1].about) is None:
             return
-        account = self._accounts.of_stored(about.account or history.name)
+        account = self._owner(history)
         for stream, gone in about.vanished.items():
             if gone.given_up:
                 # The run that accepts a loss also backs the stream up. Those messages are not given up.
@@ -208,22 +213,37 @@ class Comparison:
                     since = parse_ns(gone.noticed(name)) / 1e9
                     self._add(backup.renamed(self._accounts), evidence=Evidence(known=known_kind(gone)), lost_by=since)
 
-    def _add_timeline(self, history: History) -> None:
-        """Add the recovery point before each open loss. A saved cluster state spares the sets that its run has seen."""
-        from ..._repository.timeline.points import Point  # noqa: PLC0415  only repositories need it, and it loads slowly
-        from ..._repository.timeline.search import AccountHistory, Search  # noqa: PLC0415
+    def _owner(self, history: History) -> str:
+        about = history.sets[-1].about
+        return self._accounts.of_stored((about and about.account) or history.name)
 
-        last, about, address = self._known.last, history.sets[-1].about, os.path.dirname(history.sets[-1].path)
-        account = self._accounts.of_stored((about and about.account) or history.name)
-        if self._only not in ("", account):
-            return
-        since = last.settled_ns if last and self._proven else 0
+    @property
+    def _since(self) -> int:
+        """A saved cluster state spares the sets that its run has seen."""
+        return self._known.last.settled_ns if self._known.last and self._proven else 0
+
+    def _search(self, history: History) -> Search | BackupError | StoreError | None:
+        """Read the timeline of an account. It runs in a thread, and changes nothing here."""
+        from ..._repository.timeline.search import AccountHistory, Search  # noqa: PLC0415  it loads slowly
+
+        if self._only not in ("", self._owner(history)):
+            return None
+        address = os.path.dirname(history.sets[-1].path)
         try:
             remote = self._remote.get(address)
             openers = _openers(remote) if remote else [functools.partial(opened_directory, one) for one in history.sets]
-            search = Search(AccountHistory(address, openers, history.logs.merges).since(since), ["*"], [], never)
+            return Search(AccountHistory(address, openers, history.logs.merges).since(self._since), ["*"], [], never)
         except (BackupError, StoreError) as exc:
-            text = f"Cannot look for losses before the newest backup set of {address}: {exc}"
+            return exc
+
+    def _add_timeline(self, history: History, search: Search | BackupError | StoreError) -> None:
+        """Add the recovery point before each open loss."""
+        from ..._repository.timeline.points import Point  # noqa: PLC0415  only repositories need it, and it loads slowly
+
+        last, address = self._known.last, os.path.dirname(history.sets[-1].path)
+        account, since = self._owner(history), self._since
+        if isinstance(search, Exception):
+            text = f"Cannot look for losses before the newest backup set of {address}: {search}"
             history.warnings.append(Note("not_compared", text, cause="timeline", account=account))
             self._unproven.update({key: NOT_COMPARED for key in self._newest if key[0] == account})
             self._unsettled.append(since)

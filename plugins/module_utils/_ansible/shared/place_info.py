@@ -6,9 +6,9 @@
 
 from __future__ import annotations
 
-import functools
 import typing as t
 
+from ..._base.threads import once
 from ..._repository.checks.reader import Query
 from ..._repository.remote.check import StoreReader
 from ..._repository.remote.repository import StoreRepository
@@ -18,6 +18,6 @@ from .places import accounts_at, keys
 def store_readers(params: t.Mapping[str, t.Any], query: Query) -> list[StoreReader]:
     """A reader for each account in the option `path`. Raises PathError and StoreError."""
     store, accounts = accounts_at(params["path"], params)
-    identities = functools.cache(lambda: keys(params))
+    identities = once(lambda: keys(params))
     query = query._replace(write=query.write and not params.get("as_of"))
     return [StoreReader(StoreRepository(store, account, identities), query, heads) for account, heads in accounts]

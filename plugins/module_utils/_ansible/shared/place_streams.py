@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base.batch import WORKERS
 from ..._base.notes import Note
 from ..._base.paths import account_of
+from ..._base.threads import overlapping
 from ..._base.times import parse_ns
 from ..._cluster.picture.inventory import KnownBackup
 from ..._repository.errors import BackupError
@@ -31,7 +33,8 @@ class RemoteSets:
 
     def __init__(self, params: t.Mapping[str, t.Any]) -> None:
         (store, accounts), identities = accounts_at(params["place"], params), keys(params)
-        self.accounts = {name: StoredHistory(store, name, heads, identities) for name, heads in accounts}
+        histories = overlapping(lambda one: StoredHistory(store, *one, identities), accounts, WORKERS)
+        self.accounts = {one.directory: one for one in histories}
         self.newest = [one for history in self.accounts.values() for one in history.newest]
 
 

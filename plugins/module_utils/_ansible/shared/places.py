@@ -10,7 +10,9 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ..._base.batch import WORKERS
 from ..._base.paths import SALVAGED, is_address, wrong_in_name
+from ..._base.threads import overlapping
 from ..._repository.errors import PathError
 from ..._repository.local.sets import parse_moment
 from ..._repository.remote.layout import SetHead, StoredSet
@@ -82,7 +84,7 @@ def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, lis
     above, _slash, name = address.rpartition("/")
     if "sets" in folders:
         store, folders = store_at(above, params), [name]
-    found = [(one, set_heads(store, one)) for one in folders]
+    found = overlapping(lambda one: (one, set_heads(store, one)), folders, WORKERS)
     accounts = [one for one in found if one[1]]
     if not accounts:
         raise PathError(

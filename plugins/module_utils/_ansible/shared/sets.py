@@ -10,10 +10,12 @@ import datetime
 import os
 import typing as t
 
+from ..._base.batch import WORKERS
 from ..._base.files import UnreadableError
 from ..._base.lookup import subdirectories
 from ..._base.notes import Note
 from ..._base.paths import is_address
+from ..._base.threads import overlapping
 from ..._base.times import with_both_names
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
@@ -30,6 +32,7 @@ from ..._repository.local.sets import (
     is_set_name,
 )
 
+T = t.TypeVar("T")
 #: Parses a local path. Returns it, the directories of its accounts, and the backups outside of them.
 Local = t.Callable[[str], tuple[str, list[str], list[str]]]
 
@@ -55,17 +58,28 @@ class Selection:
             self.path, accounts, self._outside = local(params["path"])
             self.readers = [DirectoryReader(DirectoryRepository(one), query) for one in accounts]
 
+    def each(self, read: t.Callable[[RepositoryReader], T]) -> t.Iterator[T]:
+        """The result for each account. In an object store, several are read at once."""
+        return overlapping(read, self.readers, WORKERS if is_address(self.path) else 1)
+
     def backups(self) -> dict[str, BackupReader]:
         """The backups that the query means, each with its reader."""
         found, without = dict[str, BackupReader](), 0
-        for reader in self.readers:
+
+        def of(reader: RepositoryReader) -> list[str] | PathError:
             try:
-                found.update(dict.fromkeys(reader.backups(), reader))
+                return reader.backups()
             except PathError as exc:
-                # An account without a finished set does not hide the others. The list of sets shows it.
-                without += 1
-                if exc.error != "set_not_found" or self._wanted != LATEST or without == len(self.readers):
-                    raise
+                return exc
+
+        for reader, paths in zip(self.readers, self.each(of)):
+            if not isinstance(paths, PathError):
+                found.update(dict.fromkeys(paths, reader))
+                continue
+            # An account without a finished set does not hide the others. The list of sets shows it.
+            without += 1
+            if paths.error != "set_not_found" or self._wanted != LATEST or without == len(self.readers):
+                raise paths
         return dict(sorted({**found, **dict.fromkeys(self._outside, self._plain)}.items()))
 
     def flush(self) -> None:
@@ -87,8 +101,8 @@ class Selection:
         """The result of that name."""
         return [
             {"account": account_in(reader.repository.address, None), "set": one.name, "trouble": one.unfinished_reason}
-            for reader in self.readers
-            for one in reader.skipped()
+            for reader, skipped in zip(self.readers, self.each(lambda reader: reader.skipped()))
+            for one in skipped
         ]
 
 

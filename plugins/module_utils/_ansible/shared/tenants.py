@@ -13,10 +13,12 @@ import time
 import typing as t
 
 from ..._base.account_directories import Directories
+from ..._base.batch import WORKERS
 from ..._base.files import FileError
 from ..._base.lookup import is_dir, names_in
 from ..._base.notes import Note
 from ..._base.paths import account_directory_name, account_of, is_account_id, is_address
+from ..._base.threads import overlapping
 from ..._base.times import parse_ns
 from ..._nats.errors import AuthenticationError, OptionsError
 from ..._nats.jwts import Claims
@@ -94,14 +96,17 @@ def newest_sets(params: Params) -> dict[str, SetFile | None]:
     path, found = params["repository"], dict[str, t.Optional[BackupSet]]()
     if is_address(path):
         store, identities = store_at(path.rstrip("/"), params), keys(params)
-        for name in account_folders(store):
-            found[name] = None
+
+        def newest_of(name: str) -> tuple[str, BackupSet | None]:
             with (
                 ignoring("wrong_key", "store_denied", "store_archived", "newer_version", *LOST),
                 contextlib.suppress(BackupError),
             ):
                 if stored := newest_readable(store, name):
-                    found[name] = Source(store, name, stored, identities).backup_set
+                    return name, Source(store, name, stored, identities).backup_set
+            return name, None
+
+        found.update(overlapping(newest_of, account_folders(store), WORKERS))
     else:
         for directory in account_directories(path, skip_unreadable=True):
             found[os.path.basename(directory)] = None

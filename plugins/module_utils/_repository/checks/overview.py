@@ -32,13 +32,13 @@ _MOST_CELLS = 20_000
 
 
 class Overview:
-    """Looks at accounts. Reads each backup once, even if many sets share it. `disk`: bytes of all data files."""
+    """Looks at accounts. Reads each backup once, even if many sets share it. `sizes`: bytes of the data files."""
 
     def __init__(self, accounts: int = 1) -> None:
         self._most = _MOST_CELLS // max(accounts, 1)
         self._counted: set[tuple[int, int]] = set()
         self._described: dict[tuple[int, ...], Json] = {}
-        self.disk = 0
+        self.sizes: list[int] = []
 
     def with_sets(self, directory: str) -> Json:
         """An account with sets."""
@@ -122,7 +122,7 @@ class Overview:
             self._described[noted] = describe(survey(path, "none"))
         if key not in self._counted:
             self._counted.add(key)
-            self.disk += found.st_size
+            self.sizes.append(found.st_size)
         return key, self._described[noted]
 
     @staticmethod

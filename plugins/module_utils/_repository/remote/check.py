@@ -330,7 +330,7 @@ class StoreReader(RepositoryReader):
         # The older sets are not opened, so the newest one shows the last check and drill of all.
         verified = max(totals(list(cells.values()))["verified"], repository.results.last_passed(CHECKED))
         sets[-1].update(verified=verified, drilled=repository.results.last_passed(DRILLED))
-        page.disk += newest.size
+        page.sizes.append(newest.size)
         rows = {name: {newest.name: cell} for name, cell in cells.items()}
         account = (about.account_name or about.account) if about else ""
         return {

@@ -9,10 +9,12 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import os
+import threading
 import typing as t
 
 from ..._base.files import SET_FILE, read_bytes
 from ..._base.locks import hold
+from ..._base.turn import LITTLE
 from ..._store.store import Store
 from ..content import Reader
 from ..errors import InvalidBackupError
@@ -38,6 +40,8 @@ from .sending import CopyOptions, described, lock_set, never_locked, publish, st
 
 # An archive that follows the account removes only new sets. Each set that is held is an open file.
 _HELD = 100
+# Several accounts are copied at once. The option parallel still bounds the large transfers, and so their buffers.
+_LARGE = threading.Lock()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -111,7 +115,8 @@ class Upload(Transfer):
         if self._check:
             holdings.expect(missing, about)
         else:
-            about = store_data(holdings, about, readers, missing, options.parallel, options.locks)
+            with _LARGE if sum(file.size for file in missing) > LITTLE else contextlib.nullcontext():
+                about = store_data(holdings, about, readers, missing, options.parallel, options.locks)
         self.copied.append(Copied(about.name, len(missing), sum(file.size for file in missing)))
         return about
 
