@@ -31,3 +31,5 @@ additional_build_steps:
     - COPY --from=docker.io/library/nats:2.15.4 /nats-server /usr/local/bin/nats-server
     # Optional accelerators. A requirements file cannot skip a library that has no wheel for the image.
     - RUN for name in cramjam google-re2 numba; do $PYCMD -m pip install --no-cache-dir --only-binary=':all:' $name || echo "Skipped $name"; done
+    # Otherwise each job would compile the modules and numba's kernels.
+    - RUN PYTHONPATH=/usr/share/ansible/collections $PYCMD -m ansible_collections.natsops.jetstream.plugins.plugin_utils.precompile

@@ -26,7 +26,7 @@ from ansible import constants, release
 from ansible.module_utils.common.validation import check_type_bool
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.cache import cache_directory
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.cache import cache_directory, shipped_directory
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import SMALL, read_bytes, write_new
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import launcher
 
@@ -117,7 +117,7 @@ class ModuleAction(ActionBase):  # type: ignore[misc]
         arguments = _encoded({"ANSIBLE_MODULE_ARGS": module_args})
         call = (
             self._ticket,
-            os.path.join(cache_directory() or constants.DEFAULT_LOCAL_TMP, "bytecode"),
+            [*filter(None, [shipped_directory()]), cache_directory() or constants.DEFAULT_LOCAL_TMP],
             f"{package}.modules.{str(found.resolved_fqcn).rpartition('.')[2]}",
             arguments,
             _known_secrets(arguments),

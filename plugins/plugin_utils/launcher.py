@@ -16,6 +16,7 @@ import marshal
 import os
 import sys
 import types
+import typing as t
 from importlib.machinery import SOURCE_SUFFIXES, FileFinder, SourceFileLoader
 from importlib.util import source_hash
 
@@ -23,19 +24,30 @@ _HASH = 8
 
 
 class CachedLoader(SourceFileLoader):
-    """Keeps bytecode in `cache`, since an installed collection may be read-only. It goes by content, not by times."""
+    """Keeps bytecode in `caches`, since an installed collection may be read-only. It goes by content, not by times.
 
-    cache = ""
+    It writes only to the last one.
+    """
+
+    caches: t.Sequence[str] = ()
+
+    @classmethod
+    def use(cls, directories: t.Iterable[str]) -> None:
+        """Set `caches` to the parts of these directories that are for this Python."""
+        cls.caches = [
+            os.path.join(one, "bytecode", f"{sys.implementation.cache_tag}-{sys.flags.optimize}") for one in directories
+        ]
 
     def get_code(self, fullname: str) -> types.CodeType:
-        """The code of a file, which is compiled only if the cache has none for exactly this source."""
+        """The code of a file, which is compiled only if no cache has any for exactly this source."""
         source = self.get_data(self.path)
-        kept = os.path.join(self.cache, fullname)
-        with contextlib.suppress(OSError):
-            content = self.get_data(kept)
-            if content[:_HASH] == source_hash(source + content[_HASH:]):
-                found: types.CodeType = marshal.loads(content[_HASH:])  # noqa: S302  only this user can write there
-                return found
+        for cache in self.caches:
+            kept = os.path.join(cache, fullname)
+            with contextlib.suppress(OSError):
+                content = self.get_data(kept)
+                if content[:_HASH] == source_hash(source + content[_HASH:]):
+                    found: types.CodeType = marshal.loads(content[_HASH:])  # noqa: S302  only root or this user wrote it
+                    return found
         # Tracebacks find a relative name on Python's path.
         code = compile(source, f"{fullname.replace('.', os.sep)}.py", "exec", dont_inherit=True)
         content = marshal.dumps(code)
@@ -43,7 +55,7 @@ class CachedLoader(SourceFileLoader):
         return code
 
 
-def main(ticket: str, cache: str, name: str, arguments: bytes, secrets: list[str]) -> None:
+def main(ticket: str, caches: list[str], name: str, arguments: bytes, secrets: list[str]) -> None:
     """Run the module `name`, if the file `ticket` can be deleted. Its directory stands in for Ansible's archive."""
     files = os.path.dirname(ticket)
 
@@ -53,7 +65,7 @@ def main(ticket: str, cache: str, name: str, arguments: bytes, secrets: list[str
         return FileFinder(path, (CachedLoader, SOURCE_SUFFIXES))
 
     gc.set_threshold(20_000)  # imports leave no garbage
-    CachedLoader.cache = os.path.join(cache, f"{sys.implementation.cache_tag}-{sys.flags.optimize}")
+    CachedLoader.use(caches)
     sys.path_hooks.insert(0, finder)
     sys.path.insert(0, files)
     # Otherwise Python could find another copy of the collection, or none.

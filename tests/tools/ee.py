@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,9 @@ from pathlib import Path
 from tools import build, checkout, cores
 
 DEFINITION = checkout.ROOT / "execution-environment.yml"
+IN_IMAGE = "/usr/share/ansible"
+#: Bytes of the bytecode of the empty packages that each run makes for itself.
+EMPTY = 300
 #: What jobs import.
 LIBRARIES = ("nats", "nkeys", "google_crc32c", "obstore", "obstore.auth.boto3", "pyrage", "prometheus_client")
 #: The image has them if they have wheels. Their modules by package.
@@ -46,7 +50,35 @@ def check_without_wheels(scratch: Path, steps: list[str]) -> None:
         raise build.BuildError(f"the execution environment does not try to install each accelerator:\n{done.stderr}")
 
 
-def check_smoke(scratch: Path) -> None:
+def check_precompiled(programs: Path, scratch: Path, steps: list[str]) -> None:
+    """After the image's step, a job without a cache finds the kernels, and compiles no module."""
+    (step,) = (one.removeprefix("RUN ") for one in steps if "precompile" in one)
+    if f"COPY --from=galaxy {IN_IMAGE} {IN_IMAGE}" not in steps[: steps.index(f"RUN {step}")]:
+        raise build.BuildError(f"the collection is not yet in {IN_IMAGE} when it is compiled")
+    collections, shipped, cache = scratch / "collections", programs.parent / "share" / "natsops", scratch / "cache"
+    python, variables = str(programs / "python"), {"PYTHONPATH": str(collections), "NATSOPS_CACHE_PATH": str(cache)}
+    package = f"ansible_collections.{checkout.COLLECTION}.plugins.module_utils"
+    load = f"from {package}._snapshot.codec.compiling import load; assert load(may_compile=False)"
+    ask = ["localhost", "-m", f"{checkout.COLLECTION}.jetstream_backup_info", "-a", f"path={scratch / 'empty'}"]
+    try:
+        step = step.replace(f"{IN_IMAGE}/collections", str(collections))
+        subprocess.run(["/bin/sh", "-c", step], env={"PYCMD": python}, check=True)
+        subprocess.run([python, "-c", load], env=variables, check=True)
+        environment = checkout.environment(home=scratch, ANSIBLE_COLLECTIONS_PATH=str(collections))
+        subprocess.run(
+            [programs / "ansible", *ask],
+            env={**environment, "NATSOPS_CACHE_PATH": str(cache)},
+            capture_output=True,
+            check=True,
+        )
+        unreadable = [path for path in shipped.rglob("*") if not path.stat().st_mode & 0o004]
+    finally:
+        shutil.rmtree(shipped, ignore_errors=True)
+    if wrong := [*unreadable, *(path for path in cache.rglob("*") if path.is_file() and path.stat().st_size > EMPTY)]:
+        raise build.BuildError(f"a job would have to compile {', '.join(path.name for path in wrong[:5])}")
+
+
+def check_smoke(scratch: Path, steps: list[str]) -> None:
     """Install the collection as the image does, beside the newest ansible-core and the image's requirements. Use it."""
     programs = cores.environment(cores.OLDEST_AND_NEWEST[1], checkout.ROOT / "tests" / "requirements" / "ee.txt").parent
     collections, empty = scratch / "collections", scratch / "empty"
@@ -76,6 +108,7 @@ def check_smoke(scratch: Path) -> None:
     )
     if '"error": "connection_failed"' not in done.stdout:
         raise build.BuildError(f"a module does not run in the execution environment:\n{done.stdout}{done.stderr}")
+    check_precompiled(programs, scratch, steps)
 
 
 def main() -> int:
@@ -84,7 +117,7 @@ def main() -> int:
         try:
             steps = check_context(Path(directory))
             check_without_wheels(Path(directory), steps)
-            check_smoke(Path(directory))
+            check_smoke(Path(directory), steps)
         except (build.BuildError, cores.CoreError, subprocess.CalledProcessError) as error:
             print(error, file=sys.stderr)
             return 1

@@ -42,11 +42,12 @@ from .._repository.errors import CriticalWarningError
 from .argspec import CONNECTION, PROGRESS, ArgumentSpec, critical, variables_by_option, variables_used
 from .masking import Secrets, no_log_values
 from .result_file import RESULT, bounded, check_result_file
+from .tuning import load_deferred
 
 #: The verbosity of -vvv.
 _SHOWS_CONNECTION = 3
 _HIDDEN = ("password", "token", "user_jwt", "user_seed")
-#: A shorter run gets no hint about its speed. In seconds.
+#: A shorter run gets no hint about its speed, and loads only the code that it uses. In seconds.
 _LONG = 10.0
 _FASTER = "google-crc32c"
 _GAINS = {
@@ -374,6 +375,7 @@ async def _interruptible(work: t.Awaitable[Outcome], *, once: bool) -> Outcome:
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         with contextlib.suppress(NotImplementedError, RuntimeError, ValueError):
             loop.add_signal_handler(number, interrupt, number)
+    loop.call_later(_LONG, loop.run_in_executor, None, load_deferred)
     try:
         return await task
     except asyncio.CancelledError:

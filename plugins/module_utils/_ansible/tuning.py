@@ -4,16 +4,19 @@
 
 """Settings for the short life of a module's process. They change only its speed and memory.
 
-The importer and the lazy methods shorten the start. The memory settings matter most in a full verification.
+The importer, the lazy imports and the lazy methods shorten the start. The memory settings matter most in a full
+verification.
 """
 
 from __future__ import annotations
 
 import atexit
+import contextlib
 import ctypes
 import dataclasses
 import functools
 import gc
+import importlib
 import os
 import sys
 import typing as t
@@ -81,6 +84,31 @@ def _defer_dataclass_methods() -> None:
     vars(dataclasses)["_create_fn"] = deferred
 
 
+def _defer_imports() -> None:
+    """A run uses only a part of the code that its module can reach. From Python 3.15 on, it loads only that part.
+
+    This is for the collection's own files, whose imports have no side effects. Libraries load as always.
+    """
+    if sys.version_info >= (3, 15) and sys.get_lazy_imports() == "normal" and not sys.get_lazy_imports_filter():
+
+        def is_ours(importer: str | None, imported: str, _names: object) -> bool:
+            return (importer or "").startswith(_PACKAGE) and imported.startswith(_PACKAGE)
+
+        sys.set_lazy_imports_filter(is_ours)
+        sys.set_lazy_imports("all")
+
+
+def load_deferred() -> None:
+    """Import the rest. A long run calls this, so that an upgrade of the collection meanwhile mixes no versions."""
+    tried = set[str]()
+    while names := {one for one in tuple(getattr(sys, "lazy_modules", ())) if one.startswith(_PACKAGE)} - tried:
+        tried |= names
+        for name in names:
+            # The names include imported functions. A file that cannot be loaded raises its error where it is used.
+            with contextlib.suppress(Exception):
+                importlib.import_module(name)
+
+
 def tune() -> None:
     """Apply the settings. Call it before the other imports."""
     if isinstance(sys.path_importer_cache.get(_UTILS), zipimport.zipimporter):
@@ -88,6 +116,7 @@ def tune() -> None:
         for path in [one for one in sys.path_importer_cache if one.startswith(_UTILS)]:
             del sys.path_importer_cache[path]
     _defer_dataclass_methods()
+    _defer_imports()
     # By default, Python looks for garbage after every 700 new objects. A module makes hardly any.
     gc.set_threshold(20_000)
     # Python would search all objects for garbage before it ends.

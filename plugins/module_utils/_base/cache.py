@@ -13,6 +13,7 @@ import os
 import re
 import secrets
 import stat
+import sys
 import time
 
 from .files import SIDE_FILE, FileError, read_bytes, replace_file, write_new
@@ -20,6 +21,8 @@ from .homes import last_resort, usable_home
 from .lookup import exists
 
 _IN_HOME = ".cache/natsops"
+#: A job in a container starts with an empty cache. So `plugin_utils/precompile.py` fills this when the image is built.
+SHIPPED = os.path.join(sys.prefix, "share", "natsops")
 #: Older results go after so many seconds, or if all results together have more bytes.
 _RESULTS_AGE, _RESULTS_SIZE = 86400, 500_000_000
 _RESULT = re.compile(r"result-[0-9a-f]{16}\.json")
@@ -40,22 +43,34 @@ def cache_directory() -> str:
     return in_home or _private_directory(os.path.join(last_resort(), _IN_HOME))
 
 
+def shipped_directory() -> str:
+    """The compiled code that came with an image, for all its users; empty if there is none, or if it is not safe."""
+    found = _trusted(os.path.realpath(SHIPPED), create=False)
+    return os.path.realpath(SHIPPED) if found and not found.st_mode & 0o022 else ""
+
+
 def _private_directory(wanted: str) -> str:
-    """Create and return a directory; empty if its path has a symbolic link, or another user could modify it."""
+    """Create and return a directory; empty if it is not safe, or if another user could read it."""
+    found = _trusted(wanted, create=True)
+    return wanted if found and found.st_uid == os.geteuid() and not found.st_mode & 0o077 else ""
+
+
+def _trusted(wanted: str, *, create: bool) -> os.stat_result | None:
+    """The status of a directory, unless its path has a symbolic link, or another user than root could modify it."""
     path = os.sep
     try:
         for name in wanted.split(os.sep):
             path = os.path.join(path, name)
-            if not exists(path):
+            if create and not exists(path):
                 os.mkdir(path, 0o700)
             found = os.lstat(path)
             # In a sticky directory, such as /tmp, others cannot replace our entries.
             shared = found.st_mode & 0o022 and not found.st_mode & stat.S_ISVTX
             if shared or found.st_uid not in (0, os.geteuid()) or not stat.S_ISDIR(found.st_mode):
-                return ""
+                return None
     except OSError:
-        return ""
-    return path if found.st_uid == os.geteuid() and not found.st_mode & 0o077 else ""
+        return None
+    return found
 
 
 def _required_directory() -> str:
@@ -66,23 +81,25 @@ def _required_directory() -> str:
     return directory
 
 
-def _code_path(key: bytes) -> str:
-    return os.path.join(_required_directory(), f"kernels-{hashlib.sha256(key).hexdigest()[:32]}.bin")
+def _code_name(key: bytes) -> str:
+    return f"kernels-{hashlib.sha256(key).hexdigest()[:32]}.bin"
 
 
 def cached_code(key: bytes) -> bytes:
     """Return the machine code for a key; empty if it is missing or damaged, or if the cache is not safe."""
-    with contextlib.suppress(OSError):
-        content = read_bytes(_code_path(key), SIDE_FILE)
-        if hashlib.sha256(content[32:]).digest() == content[:32]:
-            return content[32:]
+    for directory in filter(None, (shipped_directory(), cache_directory())):
+        with contextlib.suppress(OSError):
+            content = read_bytes(os.path.join(directory, _code_name(key)), SIDE_FILE)
+            if hashlib.sha256(content[32:]).digest() == content[:32]:
+                return content[32:]
     return b""
 
 
-def keep_code(key: bytes, code: bytes) -> None:
-    """Store machine code with its checksum, if possible."""
-    with contextlib.suppress(OSError):
-        replace_file(_code_path(key), hashlib.sha256(code).digest() + code)
+def keep_code(key: bytes, code: bytes, directory: str = "") -> None:
+    """Store machine code with its checksum, by default in the cache. Raises OSError."""
+    replace_file(
+        os.path.join(directory or _required_directory(), _code_name(key)), hashlib.sha256(code).digest() + code
+    )
 
 
 def keep_result(content: bytes) -> str:

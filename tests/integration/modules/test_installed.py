@@ -147,14 +147,14 @@ def test_kept_bytecode_is_used_only_if_it_is_whole_and_of_this_source(tmp_path):
         (files / "own.py").write_text(f"def main():\n    print({word!r})\n")
         shutil.copystat(files / "ansible" / "__init__.py", files / "own.py")
         (files / "ticket").touch()
-        call = f"main('{files}/ticket', '{cache}', 'own', b'', [])"
+        call = f"main('{files}/ticket', ['{cache}'], 'own', b'', [])"
         script = (CHECKOUT / "plugins/plugin_utils/launcher.py").read_text() + call
         return subprocess.run(
             [sys.executable], input=script, capture_output=True, text=True, check=True
         ).stdout.split()[-1]
 
     assert started("first") == "first"
-    (kept,) = cache.glob("*/own")
+    (kept,) = cache.glob("bytecode/*/own")
     written = kept.stat().st_ino
     assert (started("first"), kept.stat().st_ino) == ("first", written)
     kept.write_bytes(kept.read_bytes().replace(b"first", b"spoil"))

@@ -69,7 +69,8 @@ def test_from_the_first_backup_to_a_lost_cluster(tmp_path, direct, packed):
             assert not books.repository.exists()
             assert not sets_in(store, "T0", "nats")
             first = books.run("backup", "-vvv")
-            assert statuses(first, "back up") == dict.fromkeys(NAMES, "done"), first.output
+            assert first.code == 0, first.report["sentence"]
+            assert statuses(first, "back up") == dict.fromkeys(NAMES, "done")
             old = {name: sets_in(store, name, "nats") for name in NAMES}
 
             publish(server)
@@ -106,5 +107,5 @@ def test_an_account_that_the_store_denies_does_not_stop_the_copies_of_the_others
         copies = [{"dest": "s3://backups/nats", "store": login}]
         ran = runbooks(server, tmp_path, jetstream_copies=copies).run("backup", backup_parallel=1)
         assert ran.code == 2
-        assert ran.names("T0")
+        assert ran.names("T0"), ran.report["sentence"]
         assert [name for name in NAMES if sets_in(store, name, "nats")] == NAMES[1:]

@@ -17,20 +17,30 @@ MODULES = (kernels, highway_kernel, json_kernel)
 #: The arguments of each kernel: n is an integer; B, q and Q are pointers to arrays with these type codes.
 SIGNATURES = {kernel: letters for module in MODULES for kernel, letters in module.KERNELS.items()}
 
+#: The processors to compile for, each with the features that it needs, the best one first. The code in an image must
+#: also run on other hosts than the one that built it.
+_X86 = {"x86-64-v3": "avx avx2 bmi bmi2 cx16 f16c fma lzcnt movbe popcnt sahf sse4.2 xsave", "x86-64": ""}
 
-def target(llvm: t.Any) -> dict[str, str]:
-    """The processor to compile for."""
+
+def processors(llvm: t.Any) -> dict[str, str]:
+    """Those of this architecture."""
+    return _X86 if llvm.get_process_triple().startswith("x86_64") else {"generic": ""}
+
+
+def target(llvm: t.Any) -> str:
+    """The best of the `processors` whose code this host can run."""
     try:
-        return {"cpu": llvm.get_host_cpu_name(), "features": llvm.get_host_cpu_features().flatten()}
+        features = llvm.get_host_cpu_features()
     except RuntimeError:
-        return {}
+        features = {}
+    return next(name for name, needs in processors(llvm).items() if all(map(features.get, needs.split())))
 
 
-def machine(llvm: t.Any) -> t.Any:
-    """A target machine for code that this host loads into memory."""
+def machine(llvm: t.Any, processor: str) -> t.Any:
+    """A target machine for code that is loaded into memory."""
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
-    return llvm.Target.from_triple(llvm.get_process_triple()).create_target_machine(jit=True, **target(llvm))
+    return llvm.Target.from_triple(llvm.get_process_triple()).create_target_machine(jit=True, cpu=processor)
 
 
 def _register(numba: t.Any) -> None:
@@ -53,7 +63,7 @@ def _register(numba: t.Any) -> None:
 
 
 def main() -> None:
-    """Print one JSON line with the exported and the imported symbols, then the object file."""
+    """Print one JSON line with the exported and the imported symbols, then the object file for NUMBA_CPU_NAME."""
     numba: t.Any = importlib.import_module("numba")
     llvm: t.Any = importlib.import_module("llvmlite.binding")
     _register(numba)
@@ -69,4 +79,5 @@ def main() -> None:
         linked.link_in(other)
     symbols = (*linked.functions, *linked.global_variables)
     imports = [one.name for one in symbols if one.is_declaration and not one.name.startswith("llvm.")]
-    sys.stdout.buffer.write(json.dumps([exports, imports]).encode() + b"\n" + machine(llvm).emit_object(linked))
+    code = machine(llvm, numba.config.CPU_NAME).emit_object(linked)
+    sys.stdout.buffer.write(json.dumps([exports, imports]).encode() + b"\n" + code)
