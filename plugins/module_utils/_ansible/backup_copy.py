@@ -17,6 +17,7 @@ from .._base.files import UnreadableError
 from .._base.lookup import is_dir
 from .._base.notes import Note
 from .._base.paths import account_directory_name, account_of
+from .._base.text import listing
 from .._base.threads import once, overlapping
 from .._nats.errors import OptionsError
 from .._nats.model import Json
@@ -154,10 +155,11 @@ def _copy(context: Context) -> Outcome:
             return exc
         return None
 
-    wanted = [] if failure else paths
+    wanted, refused = [] if failure else paths, list[str]()
     for path, error in zip(wanted, overlapping(send, wanted, min(WORKERS, parallel))):
         if isinstance(error, StoreError) and not isinstance(failure, StoreError):
             failure = error
+        refused += [account_of(os.path.basename(path))] if getattr(error, "error", "") in _OF_ONE_ACCOUNT else []
         failure, foreign = failure or error, foreign or getattr(error, "error", "") == "store_other_repository"
         if error or path not in done:
             continue
@@ -170,6 +172,8 @@ def _copy(context: Context) -> Outcome:
             for one in upload.copied
             if not one.failure
         ]
+    if isinstance(failure, StoreError) and failure.error in _OF_ONE_ACCOUNT and 0 < len(refused) < len(paths):
+        failure = StoreError(f"Cannot copy {listing(refused)}. {failure.message}", error=failure.error)
     records, notes = any(one.new_records for one in done.values()), list[Note]()
     # The uploads have checked that the destination is mounted, and that it belongs to this cluster.
     if reached and not foreign and not isinstance(failure, StoreError):

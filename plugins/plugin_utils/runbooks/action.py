@@ -206,7 +206,7 @@ def describe_call(module: str, options: Json, *, check_mode: bool) -> str:
     """A call of a module in one line, without secrets. Of accounts it has only the names."""
     safe: Json = {name: HIDDEN if value and name in _PRIVATE else value for name, value in options.items()}
     if safe.get("accounts"):
-        safe["accounts"] = [one["name"] for one in safe["accounts"]]
+        safe["accounts"] = [one.get("name") if isinstance(one, dict) else one for one in safe["accounts"]]
     text = json.dumps(without_logins("options", safe), ensure_ascii=False, default=str)
     return shown(f"call {module}{' in check mode' if check_mode else ''}: {text}")
 
