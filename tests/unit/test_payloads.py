@@ -50,10 +50,15 @@ def test_a_backup_is_packed_with_all_its_work() -> None:
     assert packed("account_backup") >= {_CHECKS, _BACKUPS, "_backup.sets"}
 
 
+TUNING = "ansible_collections.natsops.jetstream.plugins.module_utils._ansible.tuning"
+
+
 @pytest.mark.parametrize("module", ["account_backup", "backup_info"])
 def test_what_reads_snapshots_is_not_loaded_at_the_start(module):
     name = f"ansible_collections.natsops.jetstream.plugins.modules.jetstream_{module}"
-    code = f"import sys; sys.path.insert(0, {str(collections_path())!r}); import {name}; print(*sys.modules)"
+    # As before Python 3.15, which has no lazy imports.
+    code = f"import sys; sys.path.insert(0, {str(collections_path())!r}); import {name}, {TUNING} as tuning"
+    code += "; tuning.load_deferred(); print(*sys.modules)"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
     assert "_repository.manifest" in loaded
     assert "_snapshot.codec.s2" not in loaded

@@ -122,47 +122,30 @@ def _copy(context: Context) -> Outcome:
     newest = {path: newest_copy(path, str(store.place)) for path in paths}
     failure: Exception | None = None
     done: dict[str, Upload] = {}
-    reached = foreign = False
+    reached = False
     try:
         store.require_lasting()
         for path in () if params["resend"] else paths:
             require_mounted(path, store)
     except StoreError as exc:
         failure = exc
-    unavailable = threading.Event()
-    failed_here = set(map(account_directory_name, params["shard_failed"]))
+    stale = set(map(account_directory_name, params["shard_failed"]))
 
-    def send(path: str) -> Exception | None:
+    def send(path: str) -> None:
         source, target = DirectoryRepository(path), StoreRepository(store, os.path.basename(path), identities, options)
-        if unavailable.is_set():
-            return None
-        try:
-            done[path] = (
-                ShardUpload(
-                    source,
-                    target,
-                    options,
-                    heirs[path],
-                    ShardRun(shard, params["shard_run"], target.account in failed_here),
-                )
-                if shard
-                else SetUpload(source, target, options, heirs[path])
+        done[path] = (
+            ShardUpload(
+                source, target, options, heirs[path], ShardRun(shard, params["shard_run"], target.account in stale)
             )
-            done[path].run()
-        except (StoreError, BackupError, UnreadableError) as exc:
-            if isinstance(exc, StoreError) and exc.error not in _OF_ONE_ACCOUNT:
-                unavailable.set()  # The other accounts would wait for the same place.
-            return exc
-        return None
+            if shard
+            else SetUpload(source, target, options, heirs[path])
+        )
+        done[path].run()
 
-    wanted, refused = [] if failure else paths, list[str]()
-    for path, error in zip(wanted, overlapping(send, wanted, min(WORKERS, parallel))):
-        if isinstance(error, StoreError) and not isinstance(failure, StoreError):
-            failure = error
-        refused += [account_of(os.path.basename(path))] if getattr(error, "error", "") in _OF_ONE_ACCOUNT else []
-        failure, foreign = failure or error, foreign or getattr(error, "error", "") == "store_other_repository"
-        if error or path not in done:
-            continue
+    errors = _send_each(send, [] if failure else paths, min(WORKERS, parallel))
+    failure = failure or _first_failure(errors)
+    foreign = any(getattr(one, "error", "") == "store_other_repository" for one in errors.values())
+    for path in (path for path, error in errors.items() if not error):
         upload = done[path]
         reached = reached or bool(upload.there)
         account, newest[path] = account_of(os.path.basename(path)), max(upload.there, default="")
@@ -172,8 +155,6 @@ def _copy(context: Context) -> Outcome:
             for one in upload.copied
             if not one.failure
         ]
-    if isinstance(failure, StoreError) and failure.error in _OF_ONE_ACCOUNT and 0 < len(refused) < len(paths):
-        failure = StoreError(f"Cannot copy {listing(refused)}. {failure.message}", error=failure.error)
     records, notes = any(one.new_records for one in done.values()), list[Note]()
     # The uploads have checked that the destination is mounted, and that it belongs to this cluster.
     if reached and not foreign and not isinstance(failure, StoreError):
@@ -207,6 +188,34 @@ def _copy(context: Context) -> Outcome:
     warnings += [note.reworded(note, account=account) for account, heir in by_account.items() for note in heir.notes]
     warnings += [*(note for path in sorted(done) for note in done[path].warnings), *notes, *store.place.doubts]
     return Outcome(bool(copied) or records, values, warnings=tuple(warnings), sentence=sentence, failure=failure)
+
+
+def _send_each(send: t.Callable[[str], None], paths: t.Sequence[str], at_once: int) -> dict[str, Exception | None]:
+    """The outcome for each account that was tried. If the destination as a whole fails, no further one is."""
+    errors: dict[str, Exception | None] = {}
+    unavailable = threading.Event()
+
+    def attempt(path: str) -> None:
+        try:
+            if not unavailable.is_set():
+                send(path)
+                errors[path] = None
+        except (StoreError, BackupError, UnreadableError) as exc:
+            errors[path] = exc
+            if isinstance(exc, StoreError) and exc.error not in _OF_ONE_ACCOUNT:
+                unavailable.set()
+
+    list(overlapping(attempt, paths, at_once))
+    return {path: errors[path] for path in paths if path in errors}
+
+
+def _first_failure(errors: t.Mapping[str, Exception | None]) -> Exception | None:
+    """An error of the store comes first. It names the accounts, unless it affects all."""
+    refused = {account_of(os.path.basename(path)): one for path, one in errors.items() if isinstance(one, StoreError)}
+    for error in refused.values():
+        some = error.error in _OF_ONE_ACCOUNT and len(refused) < len(errors)
+        return StoreError(f"Cannot copy {listing(refused)}. {error.message}", error=error.error) if some else error
+    return next(filter(None, errors.values()), None)
 
 
 def _copy_account_records(repository: str, store: Store, options: CopyOptions, warnings: list[Note]) -> bool:

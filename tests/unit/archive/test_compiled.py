@@ -149,7 +149,7 @@ import sys
 from {package}.check import engine, full
 from {package}.codec import compiling
 original, calls = compiling._compile, []
-compiling._compile = lambda: calls.append(1) or original()
+compiling._compile = lambda processor: calls.append(1) or original(processor)
 found = full.full_file(sys.argv[1], engine=engine.accelerated())
 print(found.engine, found.valid, bool(calls))
 """
