@@ -77,6 +77,8 @@ def _render(value: Any, templates: dict[str, Any], facts: dict[str, Any]) -> Any
     if isinstance(value, dict):
         rendered = {name: _render(one, templates, facts) for name, one in value.items()}
         return {name: one for name, one in rendered.items() if one != _OMIT}
+    if isinstance(value, list):
+        return [_render(one, templates, facts) for one in value]
     if not isinstance(value, str) or "{{" not in value:
         return value
     render, names = _compiled(value.strip())
@@ -125,8 +127,14 @@ def run(
     )
 
     def ask(
-        module: str, options: Result, login: Result | None = None, *, check: bool = False, real: bool = False
+        module: str, options: Any, login: Result | None = None, *, check: bool = False, real: bool = False
     ) -> Result:
+        if isinstance(options, list):
+            return {"results": [ask(module, one.options, one.login, check=check) for one in options]}
+        if module == "runbook_act":
+            shared = {"check_mode": check_mode, "all_accounts": options.get("all_accounts", []), "credentials_dir": ""}
+            planned = {**plan["facts"], "decision": plan["decision"]}
+            return {"done": engine.run_part(options["part"], own | shared, ask, planned, options.get("earlier", ()))}
         given = {name: value for name, value in options.items() if value is not None}
         if (
             login is None
