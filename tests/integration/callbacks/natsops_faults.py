@@ -39,7 +39,8 @@ def execute(self, module_name=None, module_args=None, tmp=None, task_vars=None, 
     host, args = task_vars["inventory_hostname"], dict(self._task.args if module_args is None else module_args)
     module = str(module_name or self._task.action).rpartition(".")[2]
     earlier = calls_of(host)
-    call = {"module": module, "task": self._task.name, "options": sorted(args), "check": bool(self._task.check_mode)}
+    own = args["calls"][0]["options"] if "calls" in args else args
+    call = {"module": module, "task": self._task.name, "options": sorted(own), "check": bool(self._task.check_mode)}
     with (PLACE / f"{host}.calls").open("a") as file:
         print(json.dumps(call), file=file)
     if host == "record":
@@ -52,7 +53,7 @@ def execute(self, module_name=None, module_args=None, tmp=None, task_vars=None, 
     if fault == "rejected":
         return _execute(self, module_name, {**args, "no_such_option": 1}, tmp, task_vars, **more)
     # Modules that do not connect need no nats-py, so they lose a part of Python instead.
-    connects = "servers" in args and args.get("operation") not in ("discover", "plan")
+    connects = "servers" in own and args.get("operation") not in ("discover", "plan")
     python = PLACE / (f"{fault}_offline" if fault == "library" and not connects else fault)
     return _execute(self, module_name, args, tmp, {**task_vars, "ansible_python_interpreter": str(python)}, **more)
 
