@@ -203,10 +203,10 @@ class AccountRestore:
         return with_recovery_point(result, min(filter(None, times), default=None), behind)
 
     async def _wait_for_turn(self) -> None:
-        """The servers' limit on concurrent restores is for all accounts together."""
+        """The servers' limit on concurrent restores is for all accounts together. If it is 1, even probes wait."""
         js, strays = self._session.js, self._options.stream.strays
         share = js.line.parallel_restores(js.has_peers) // WORKERS
-        needs_turn = sum(self._sizes.values()) > LITTLE or (len(self._sizes) > share and not self._check)
+        needs_turn = sum(self._sizes.values()) > LITTLE or (len(self._sizes) > share and not (self._check and share))
         if needs_turn and await turn.wait() > 1 and strays:
             # A server can have returned meanwhile. As at the start, a broken system login stops no restore.
             with contextlib.suppress(NatsError):
