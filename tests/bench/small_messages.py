@@ -35,11 +35,13 @@ BUCKET = {
     "deny_delete": True,
     "discard": "new",
 }
+STREAMS = ("EVENTS", "COPY", "KV_users", "KV_copy")
+_PLAIN, _REWRITTEN, _DRILL, _VERIFICATION = 1.7, 1.4, 0.67, 2.0
 
 
 @dataclasses.dataclass
 class Operation:
-    """`goal`: in plain restores of `stream` by the CLI. `messages`: what the server must report afterwards."""
+    """`goal`: the time of the CLI's plain restore of `stream` over ours. `messages`: what the server must report."""
 
     title: str
     goal: float
@@ -52,9 +54,9 @@ class Operation:
 
 def operations(bench: Bench, size: int) -> list[Operation]:
     """Back up `size` events and `size` keys, and return what to do with these backups."""
-    server, rng = bench.endpoint, random.Random(1)
+    server, rng, few = bench.endpoint, random.Random(1), size // 100
     login = server.connection()
-    events, bucket, chain = (bench.path(name) for name in ("EVENTS", "KV_users", "chain"))
+    events, bucket, chain, event_chain = map(bench.path, ("EVENTS", "KV_users", "chain", "event_chain"))
 
     def module(name: str, **options: Any) -> None:
         measure_module(name, {**login, **options}, bench.directory / "result")
@@ -62,23 +64,35 @@ def operations(bench: Bench, size: int) -> list[Operation]:
     def put(keys: Iterable[int]) -> None:
         bulk.publish(server, (f"$KV.users.user.{key}" for key in keys))
 
+    def emit(count: int) -> None:
+        bulk.publish(server, (f"events.type{number % 10}" for number in range(count)))
+
+    def extend(stream: str, full: str, path: str) -> None:
+        shutil.copytree(full, path)
+        module("stream_backup", stream=stream, path=path, mode="incremental")
+        assert any(name.startswith("tail-") for name in os.listdir(path))
+
     measure([sys.executable, "-c", _COMPILE], bench.directory / "result")
     for config in (EVENTS, BUCKET):
         oracle.ask(server, f"STREAM.CREATE.{config['name']}", config)
-    bulk.publish(server, (f"events.type{number % 10}" for number in range(size)))
+    emit(size)
     module("stream_backup", stream="EVENTS", path=events)
-    put([*range(size), *rng.sample(range(size), size // 4)])
+    emit(few)
+    extend("EVENTS", events, event_chain)
+    overwritten = rng.sample(range(size), size // 4)
+    put([*range(size), *overwritten])
     module("stream_backup", stream="KV_users", path=bucket)
-    shutil.copytree(bucket, chain)
-    put(rng.sample(range(size), size // 100))
-    module("stream_backup", stream="KV_users", path=chain, mode="incremental")
-    assert any(name.startswith("tail-") for name in os.listdir(chain))
-    empty = functools.partial(bench.delete, "EVENTS", "KV_users", "KV_copy")
+    put(rng.sample(range(size), few))
+    extend("KV_users", bucket, chain)
+    empty = functools.partial(bench.delete, *STREAMS)
 
-    def recreated() -> None:
+    def recreated(config: dict[str, Any]) -> None:
         empty()
-        oracle.ask(server, "STREAM.CREATE.KV_users", BUCKET)
-        put(range(0, size, size // 100))
+        oracle.ask(server, f"STREAM.CREATE.{config['name']}", config)
+        if config is EVENTS:
+            emit(100)
+        else:
+            put(range(0, size, few))
 
     def restored(path: str, changed: tuple[int, ...] = ()) -> None:
         empty()
@@ -87,31 +101,44 @@ def operations(bench: Bench, size: int) -> list[Operation]:
             put(changed)
 
     def restore(title: str, goal: float, path: str, left: int, prepare: Any = empty, **options: Any) -> Operation:
-        stream = "EVENTS" if path == events else "KV_users"
+        stream = "EVENTS" if path in (events, event_chain) else "KV_users"
         return Operation(title, goal, stream, "stream_restore", {**login, "path": path, **options}, prepare, left)
 
+    def merge(title: str, path: str, left: int, config: dict[str, Any]) -> Operation:
+        return restore(title, _REWRITTEN, path, left, lambda: recreated(config), on_conflict="merge", **safety)
+
+    def drill(title: str, stream: str, path: str) -> Operation:
+        binary = str(nats_server(server.setup.options.version))
+        return Operation(title, _DRILL, stream, "backup_drill", {"path": path, "server_binary": binary}, empty)
+
     safety = {"safety_path": bench.path("safety")}
-    drill = {"path": events, "server_binary": str(nats_server(server.setup.options.version))}
     export = {"path": events, "dest": bench.path("events.jsonl")}
     key = {**login, **safety, "path": bucket, "bucket": "users", "keys": ["user.7"]}
     return [
-        restore("events, restore", 1.0, events, size),
-        restore("events, without one subject", 1.5, events, size - size // 10, exclude_subjects=["events.type3"]),
-        restore("events, without the last ten", 1.3, events, size - 10, until=size - 10),
+        restore("events, restore", _PLAIN, events, size),
+        restore("events, without one subject", _REWRITTEN, events, size * 9 // 10, exclude_subjects=["events.type3"]),
+        restore("events, without the last ten", _REWRITTEN, events, size - 10, until=size - 10),
+        restore("events, with one incremental backup", _REWRITTEN, event_chain, size + few),
+        restore("events, under another name", _REWRITTEN, events, size, stream="COPY"),
+        merge("events, merge after it was recreated", events, size + 100, EVENTS),
         Operation(
             "events, export",
-            2.0,
+            0.5,
             "EVENTS",
             "backup_messages",
             export,
             lambda: Path(export["dest"]).unlink(missing_ok=True),
         ),
-        Operation("events, drill", 2.5, "EVENTS", "backup_drill", drill, empty),
-        restore("bucket, with one incremental backup", 1.5, chain, size),
-        restore("bucket, under another name", 2.0, chain, size, stream="KV_copy"),
-        restore("bucket, merge after it was recreated", 3.0, bucket, size, recreated, on_conflict="merge", **safety),
-        restore("bucket, rerun of a restore", 0.7, chain, size, lambda: restored(chain)),
-        Operation("bucket, one key", 0.7, "KV_users", "kv_restore", key, lambda: restored(bucket, (7,)), size),
+        drill("events, drill", "EVENTS", events),
+        restore("bucket, restore", _PLAIN, bucket, size),
+        restore("bucket, without one key", _REWRITTEN, bucket, size - 1, exclude_subjects=["$KV.users.user.7"]),
+        restore("bucket, without the last ten", _REWRITTEN, bucket, size - 10, until=size + len(overwritten) - 10),
+        restore("bucket, with one incremental backup", _REWRITTEN, chain, size),
+        restore("bucket, under another name", _REWRITTEN, chain, size, stream="KV_copy"),
+        merge("bucket, merge after it was recreated", bucket, size, BUCKET),
+        drill("bucket, drill", "KV_users", bucket),
+        restore("bucket, rerun of a restore", 1.4, chain, size, lambda: restored(chain)),
+        Operation("bucket, one key", 1.4, "KV_users", "kv_restore", key, lambda: restored(bucket, (7,)), size),
     ]
 
 
@@ -120,7 +147,7 @@ def rows(bench: Bench, count: int, size: int, form: str) -> Iterator[Row]:
     log = bench.directory / "result"
 
     def plain(stream: str) -> Figure:
-        bench.delete("EVENTS", "KV_users", "KV_copy")
+        bench.delete(*STREAMS)
         return bench.cli("backup", "restore", "stream", str(bench.directory / stream), "--no-progress")
 
     def run(one: Operation) -> Figure:
@@ -137,7 +164,7 @@ def rows(bench: Bench, count: int, size: int, form: str) -> Iterator[Row]:
 
     for one in operations(bench, size):
         sides = rounds(count, functools.partial(plain, one.stream), functools.partial(run, one))
-        yield Row(f"{form}, {size:,}: {one.title}", f"wall ≥ {1 / one.goal:.2f}", *sides, None)
+        yield Row(f"{form}, {size:,}: {one.title}", f"wall ≥ {one.goal}", *sides, None)
     for stream in ("EVENTS", "KV_users"):
         path = str(bench.directory / stream)
         # The CLI cannot validate V1.
@@ -147,4 +174,5 @@ def rows(bench: Bench, count: int, size: int, form: str) -> Iterator[Row]:
             else functools.partial(plain, stream)
         )
         verify = functools.partial(measure_module, "backup_info", {"path": path, "verify": "full"}, log)
-        yield Row(f"{form}, {size:,}: {stream}, full verification", "wall ≥ 1", *rounds(count, cli, verify), None)
+        title = f"{form}, {size:,}: {stream}, full verification"
+        yield Row(title, f"wall ≥ {_VERIFICATION}", *rounds(count, cli, verify), None)
