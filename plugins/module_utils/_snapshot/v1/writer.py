@@ -9,15 +9,19 @@ It has no msgs/index.db. Servers then build the index from the message blocks.
 
 from __future__ import annotations
 
+import bisect
+import collections
+from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, BinaryIO
 
 from ..._base.times import parse_ns
 from ..batch import Batch
-from ..check.engine import choose
+from ..check.engine import PYTHON, Engine, choose
 from ..codec.frame_writer import FrameWriter, Source
 from ..codec.highway import key_of
 from ..codec.kernels import HASH_SIZE, MIN_RECORD
-from ..codec.s2 import S2_IDENTIFIER, Buffer, salt
+from ..codec.s2 import S2_IDENTIFIER, Buffer, encode_frames, salt
 from ..errors import FormatError
 from ..reader import Consumer
 from ..rewrite.stream_meta import StreamMeta
@@ -29,14 +33,16 @@ from .reader import ERASED, HAS_HEADER, RECORD_HEAD
 #: Servers keep one block in memory at a time, and write at most 8 MiB into one.
 _BLOCK = 4 * 1024 * 1024
 # A server notes each missing sequence inside a block. Between blocks, missing sequences cost nothing.
-_MOST_GAP = 100_000
+_MOST_SPAN = 100_000
+# Checksums and compression are two thirds of the work, and release the GIL.
+_THREADS = 2
 
 
 class V1Writer:
     """Writes into an empty file, from start to end. Call batch as often as needed, then finish.
 
-    One message block is in memory. Checksums depend on the stream's name and the block's number. Records keep theirs
-    where both can stay.
+    A few message blocks are in memory. Checksums depend on the stream's name and the block's number. Records keep
+    theirs where both can stay.
     """
 
     def __init__(self, file: BinaryIO, meta: StreamMeta, time_ns: int) -> None:
@@ -45,10 +51,13 @@ class V1Writer:
         self._time_ns = time_ns
         #: The number of the last block so far.
         self.last_block = 0
-        self._last = 0
+        self._first = self._last = 0
         # The open block has either copied records, or new ones without checksums.
         self._copied: list[tuple[Buffer, Source | None]] = []
-        self._new = bytearray()
+        self._new: list[Buffer] = []
+        self._new_size = 0
+        self._pool = ThreadPoolExecutor(_THREADS)
+        self._coming: collections.deque[Future[list[bytes]]] = collections.deque()
         self._file.write(S2_IDENTIFIER + salt())
         created = {"Created": meta.created} if meta.created else {}
         self._members(meta_members("", self._stream, {**created, **meta.config}))
@@ -65,9 +74,9 @@ class V1Writer:
             number = 0  # without an index, a server drops the rest of a block after a wrong checksum
         if number > self.last_block:
             self._open(number)
-        elif not (number == self.last_block and self._copied and batch.first <= self._last + _MOST_GAP):
-            for part in _without_gaps(batch):
-                self._append(part.first, _encoded(part))
+        elif not (number == self.last_block and self._copied and batch.first <= self._last + _MOST_SPAN):
+            for part in _dense_parts(batch):
+                self._append(part.first, part.last, _encoded(part))
                 self._last = part.last
             return
         self._copied += batch.pieces()
@@ -80,6 +89,7 @@ class V1Writer:
         """
         self._open(number)
         self._last = last
+        self._collect()
         self.frames.write(tar_member(f"msgs/{number}.blk", size, self._time_ns))
 
     def end_block(self, size: int) -> None:
@@ -91,10 +101,10 @@ class V1Writer:
         self._flush()
         if state["last_seq"] > self._last:
             # The stream's last messages were deleted. An erased record keeps their place, and the time of the last one.
-            self._append(
-                state["last_seq"], _record(state["last_seq"] | ERASED, parse_ns(state["last_ts"]), b"", b"", b"")
-            )
+            last = state["last_seq"]
+            self._append(last, last, _record(last | ERASED, parse_ns(state["last_ts"]), b"", b"", b""))
             self._flush()
+        self._collect()
         for one in consumers:
             place = f"obs/{one.name}/"
             content = {**consumer_identity(one.name, self._time_ns), **one.config}
@@ -103,24 +113,35 @@ class V1Writer:
         self.frames.write(bytes(2 * TAR_BLOCK))
         self.frames.flush()
         self._file.flush()
+        self._pool.shutdown()
 
     def _open(self, number: int) -> None:
         self._flush()
         self.last_block = number
 
-    def _append(self, first: int, records: Buffer) -> None:
-        if not 0 < len(self._new) < _BLOCK or first > self._last + _MOST_GAP:
+    def _append(self, first: int, last: int, records: Buffer) -> None:
+        if not 0 < self._new_size < _BLOCK or last > self._first + _MOST_SPAN:
             self._open(self.last_block + 1)
-        self._new += records
+            self._first = first
+        self._new.append(records)
+        self._new_size += len(records)
 
     def _flush(self) -> None:
-        name, pieces, self._copied = f"msgs/{self.last_block}.blk", self._copied, []
-        if self._new:
-            block = Block(name, bytes(self._new), choose(len(self._new) * CHECKSUM_COST))
-            self._new = bytearray()
-            pieces = [(signed(block, key_of(self._stream, self.last_block)), None)]
-        if pieces:
-            self._member(name, pieces)
+        name, copied, new = f"msgs/{self.last_block}.blk", self._copied, self._new
+        if new:
+            engine, key = choose(self._new_size * CHECKSUM_COST), key_of(self._stream, self.last_block)
+            self._coming.append(self._pool.submit(_block_frames, name, new, engine, key, self._time_ns))
+            self._collect(_THREADS)
+        elif copied:
+            self._collect()
+            self._member(name, copied)
+        self._copied, self._new, self._new_size = [], [], 0
+
+    def _collect(self, left: int = 0) -> None:
+        """Write the blocks that the threads have got, except for the last ones."""
+        while len(self._coming) > left:
+            self.frames.flush()
+            self._file.writelines(self._coming.popleft().result())
 
     def _members(self, members: list[tuple[str, bytes]]) -> None:
         for name, content in members:
@@ -134,12 +155,28 @@ class V1Writer:
         self.end_block(size)
 
 
-def _without_gaps(batch: Batch) -> list[Batch]:
-    if batch.last - batch.first <= _MOST_GAP:
-        return [batch]
-    found = batch.sequences
-    cuts = [index for index in range(1, len(found)) if found[index] > found[index - 1] + _MOST_GAP]
-    return [batch.spans((span,)) for span in zip((0, *cuts), (*cuts, len(found)))]
+def signed_record(stream: str, sequence: int, time_ns: int, subject: bytes) -> bytes:
+    """Return the first block of a stream, with one empty message."""
+    return bytes(signed(Block("", _record(sequence, time_ns, subject, b"", b""), PYTHON), key_of(stream, 1)))
+
+
+def _block_frames(name: str, records: list[Buffer], engine: Engine, key: tuple[int, ...], time_ns: int) -> list[bytes]:
+    """The frames of a whole member with these records, which get their checksums."""
+    data = signed(Block(name, b"".join(records), engine), key)
+    parts = (tar_member(name, len(data), time_ns), data, bytes(-len(data) % TAR_BLOCK))
+    return [frame for part in parts for frame in encode_frames(memoryview(part))]
+
+
+def _dense_parts(batch: Batch) -> Iterator[Batch]:
+    """Split a batch so that each part fits the sequences of one block."""
+    if batch.last - batch.first <= _MOST_SPAN:
+        yield batch
+        return
+    found, begin = batch.sequences, 0
+    while begin < len(found):
+        end = bisect.bisect_right(found, found[begin] + _MOST_SPAN, begin)
+        yield batch.spans(((begin, end),))
+        begin = end
 
 
 def _encoded(batch: Batch) -> Buffer:
