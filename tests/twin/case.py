@@ -32,7 +32,8 @@ class Case:
     back, and suffers the `losses`. Both play `away` between the two moves of a failback.
 
     `traffic` seeds what the application does during module runs; with 0 it is idle. `repository` is a `directory`, an
-    object `store`, or a directory with an off-site `copy`.
+    object `store`, or a directory with an off-site `copy`. `converts`: restores send V1 wherever they would for large
+    streams.
     """
 
     version: str
@@ -48,6 +49,7 @@ class Case:
     away: list = field(default_factory=list)
     traffic: int = 0
     repository: str = "directory"
+    converts: bool = False
 
     @classmethod
     def load(cls, path, **changes):

@@ -48,7 +48,8 @@ def draw(seed, version=None, servers=None, family=None):
     family = family or random.Random(f"family {seed}").choice(sorted(FAMILIES))
     story, chance = FAMILIES[family].story(seed, version, servers), random.Random(f"surroundings {seed}")
     traffic = chance.randrange(1, 1000) if chance.random() < 0.8 else 0
-    return replace(story.case(), family=family, traffic=traffic, repository=chance.choice(story.repositories))
+    repository, converts = chance.choice(story.repositories), chance.random() < 0.5
+    return replace(story.case(), family=family, traffic=traffic, repository=repository, converts=converts)
 
 
 def play(case, collections):

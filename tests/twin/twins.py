@@ -11,6 +11,7 @@ import contextlib
 import copy
 import dataclasses
 import random
+from pathlib import Path
 
 from servers.ansible import collections_path, run_module
 from servers.oracle import OracleError
@@ -27,6 +28,7 @@ from .system import System, until
 from .traffic import Publisher, Traffic, keys_for
 from .verbs import VERBS
 
+_CONVERTING = Path(__file__).parents[1] / "integration" / "converting.py"
 READER = {"ack_policy": "flow_control"}
 
 
@@ -88,6 +90,9 @@ class Twins:
         self._saved, self._touched = set(), False
         # With the default environment, modules are forked from the same process as those of other tests.
         self._environment = {} if collections == collections_path() else {"PYTHONPATH": str(collections)}
+        self._conversions = directory / "conversions"
+        if case.converts:
+            self._environment |= {"NATSOPS_PRELUDE": str(_CONVERTING), "NATSOPS_CONVERSIONS": str(self._conversions)}
 
     async def play(self):
         await self.each(lambda app: app.system.start())
@@ -100,6 +105,8 @@ class Twins:
             raise Void(f"before any module has run: {fault}") from fault
         await self.story()
         await self.inspector.check_safety_backups()
+        if self._conversions.exists():
+            self.outcomes += ["snapshots converted to V1"] * len(self._conversions.read_text().split())
         if self._needless:
             raise self._needless[0]
 

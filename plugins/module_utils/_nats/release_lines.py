@@ -162,6 +162,14 @@ class Line:
         return self.version >= (2, 15, 3)
 
     @property
+    def restores_formats_alike(self) -> bool:
+        """V1 and V2 are known to give the same stream, under the conditions in `_restore/shortcut.py`.
+
+        Each format has its own code in the server. So only versions that tests have compared count.
+        """
+        return self.certain and _COMPARED_FORMATS.issuperset(self.versions)
+
+    @property
     def empty_mirrors_diverge(self) -> bool:
         """Replicas of a mirror stop with "failed to apply delete range" after their leader has skipped alone."""
         return self.versions[-1] >= (2, 15, 0)
@@ -333,6 +341,7 @@ class Line:
 
 
 _API_LEVELS = ((5, (2, 15, 0)), (4, (2, 14, 0)), (3, (2, 12, 1)), (2, (2, 12, 0)), (1, (2, 11, 0)), (0, (2, 10, 0)))
+_COMPARED_FORMATS = frozenset(((2, 15, 3), (2, 15, 4)))
 _INDEX_VERSIONS = (((2, 14, 0), 4), ((2, 12, 0), 3), ((2, 11, 0), 2))
 # Fields of a stream that older release lines never change: "can not change MaxConsumers", "mirror configuration can not
 # be updated" (measured on 2.10.29 and 2.11.17).

@@ -13,7 +13,6 @@ import bisect
 import contextlib
 import dataclasses
 import itertools
-import os
 import time
 import typing as t
 from array import array
@@ -171,7 +170,6 @@ class Delivery:
 
     async def data(self, config: Json) -> EditedData:
         """The bytes to send, from their start."""
-        os.lseek(self._descriptor, 0, os.SEEK_SET)
         if self._edits is None:
             return await data_to_send(self.backup, self._descriptor, config)
         return EditedData(self.backup, self._descriptor, self._edits)

@@ -23,6 +23,10 @@ class OccupiedError(RestoreError):
     """Somebody created or changed the stream after this attempt had looked at it. The next attempt starts over."""
 
 
+class UnconvertedError(RestoreError):
+    """A snapshot that was being sent as V1 has to be sent as it is."""
+
+
 class ChunksLostError(RestoreError):
     """A part of the snapshot has not reached the server. A smaller window can help."""
 

@@ -49,6 +49,7 @@ from .preflight.requests import capacity_for, plan_rollback, tried_out, try_roll
 from .preflight.trial import trials_for, try_with_probe
 from .preflight.unloaded import probe_for_files
 from .send import Sender, fitted
+from .shortcut import conversion_for
 from .verify.restored import verify_restored
 
 #: Bytes of a snapshot that is read without a thread, and of a chunk after the server was too slow for larger ones.
@@ -89,6 +90,8 @@ class Execution:
         self.is_contended = False
         #: How many messages the verification has found expired.
         self.expired = 0
+        #: The latest transfer is converted to V1 on its way. Only the first one can be: see `shortcut.py`.
+        self.converts = False
         self._paused = False
         self._old = job.replaced.present()
         self._slot = contextlib.AsyncExitStack()
@@ -145,7 +148,8 @@ class Execution:
     async def send(self) -> None:
         """Send the snapshot. After a refusal by the server, it can be called again."""
         js, name, delivery = self._js, self.plan.name, self._delivery
-        if self.phase is not Phase.SEND:
+        is_first, self.converts = self.phase is not Phase.SEND, False
+        if is_first:
             self._followers = await self._find_followers()
             self._warnings += await skip_copied(js, name, self._followers, self.plan)
             await delivery.move_own_consumers()
@@ -160,8 +164,11 @@ class Execution:
         read: Read = (await delivery.data(config)).read
         small_blocks = self.plan.backup.format == "V2" and 0 < self.upload.chunk_size <= SMALL
         async with fitted(js, self.plan.backup.size, self.upload) as (upload, arrived):
+            faster = await conversion_for(js, self._job, self.plan, config, delivery) if is_first else None
             subject, sent = await self._announce(config)
-            if small_blocks:
+            if faster is not None:
+                read, self.converts = faster(sent), True
+            elif small_blocks:
                 read = with_small_blocks(read, upload.chunk_size, messages=self.was_dropped)
             elif self.is_contended and self.plan.backup.format == "V1":
                 read = with_config(read, sent)

@@ -74,6 +74,8 @@ class RestoreOptions:
     reset_consumers: tuple[str, ...] = ()
     #: The format in which the snapshot is written again, because it does not fit the limits as it is.
     rewrite_as: str = ""
+    #: A V2 snapshot may be sent as V1 to save time. A drill does that only if the restore that it rehearses would.
+    may_convert: bool = True
     #: The creation time in a V1 snapshot that is written for the sake of sourcing streams.
     created: str = ""
     #: Set the positions of its sources. A drill has no origins, and compares the messages byte for byte.

@@ -19,7 +19,7 @@ from .._nats.release_lines import WITHOUT_V2, ServerText
 from .._nats.servers import UNTIL_OFFLINE
 from .._nats.space import NO_PEERS, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
 from .._repository.errors import ConflictError, RestoreError
-from .errors import AbortedError, ChunksLostError, OccupiedError
+from .errors import AbortedError, ChunksLostError, OccupiedError, UnconvertedError
 from .execute import SMALL, Execution
 from .home import Home
 from .job import RestoreJob
@@ -62,6 +62,9 @@ class Retries:
 
     async def after(self, exc: NatsError, js: JetStream, job: RestoreJob, execution: Execution | None) -> Phase:
         """The phase to go on with, SEND or RECOVER, once the server is ready for it. Otherwise raises."""
+        converted = execution is not None and execution.converts and execution.phase is Phase.SEND
+        if converted and isinstance(exc, (ApiError, UnconvertedError)):
+            return Phase.SEND  # in the planned format, which the remedies below are for
         if isinstance(exc, (AbortedError, ChunksLostError)) and self._sends < _SENDS - 1:
             self._sends += 1
             js.connection.flow.shrink()

@@ -40,6 +40,7 @@ from .._restore.plan import look_at_target
 from .._restore.preflight.consumers import with_fitting_consumers
 from .._restore.run import Run
 from .._restore.safety_backup import ReplacedStream
+from .._restore.shortcut import is_alike
 from .._restore.verify.missing import compare_messages, with_deleted
 from .._snapshot.errors import FormatError
 from .compare import NAMED, Reading, consumer_differences, doubts, read_and_compare
@@ -180,6 +181,7 @@ class DrillRun:
             config=config,
             origins=False,
             places_sources=False,
+            may_convert=is_alike(backup.config, backup.state) and not _is_from_cluster(backup),
             temp_path=self._options.parent,
         )
         target = dataclasses.replace(await look_at_target(js), sourced=frozenset())
@@ -255,6 +257,10 @@ def _timed(seconds: dict[str, float], name: str) -> t.Iterator[None]:
         yield
     finally:
         seconds[name] = time.monotonic() - started
+
+
+def _is_from_cluster(backup: Backup) -> bool:
+    return bool(backup.manifest and backup.manifest.server.get("cluster"))
 
 
 def _earlier(backup: Backup) -> int:

@@ -25,6 +25,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options im
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import StreamResult
 
+from integration.converting import converting
 from integration.histories.kept import Kept
 from integration.histories.steps import COPY, ORIGIN, STREAM, Steps, make_config
 from integration.histories.watch import State, Watcher, Witness
@@ -270,13 +271,24 @@ class History:
     async def _restore(self, rng: Random) -> None:
         """Put the newest moment back, and compare what the server has then."""
         self.kept.check_all()
-        wanted: dict[str, Any] = await self.kept.restore(self.server, self.reader, merged=rng.random() < 0.5)
+        merged = rng.random() < 0.5
+        with converting() as formats:
+            await self._restore_once(merged=merged)
+        if "converted" in formats:
+            self.counts["converted"] += 1
+            # Either way must match the record, and the history goes on with one of them.
+            for wanted in (False, True)[: rng.randint(1, 2)]:
+                with converting(wanted):
+                    await self._restore_once(merged=merged)
+        await self._restart_after_restore()
+
+    async def _restore_once(self, *, merged: bool) -> None:
+        wanted: dict[str, Any] = await self.kept.restore(self.server, self.reader, merged=merged)
         self.watcher.forget()
         found, last = (await self.watcher.look()).messages.values(), wanted["last_seq"]
         # An origin may have more for it.
         wrong = self.kept.newest.against((one for one in found if one.seq <= last), last, mortal=True)
         assert not wrong, ("restored", wrong[:5])
-        await self._restart_after_restore()
 
     async def _restart_after_restore(self) -> None:
         """On 2.10, the server that took the restore of a replicated stream is not healthy until it restarts."""

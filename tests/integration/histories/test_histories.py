@@ -18,3 +18,4 @@ async def test_a_backup_holds_only_states_that_the_stream_had(make_server: MakeS
         await History(server, seed, counts).play(draw(seed))
     assert counts["increment"] > 25
     assert counts["restore"] >= 9
+    assert counts["converted"] or server.line < (2, 15)

@@ -131,14 +131,13 @@ class EditedData:
             edit = self._edits.pop(0)
             self._waiting = edit.data
             self._at += edit.length
-            os.lseek(self._descriptor, self._at, os.SEEK_SET)
             self._digest.passed(self._at)
         if self._waiting:
             part, self._waiting = self._waiting[:size], self._waiting[size:]
             return part
         if self._edits:
             size = min(size, self._edits[0].offset - self._at)
-        part = os.read(self._descriptor, size)
+        part = os.pread(self._descriptor, size, self._at)
         self._at += len(part)
         self._digest.passed(self._at, part)
         if not part:
