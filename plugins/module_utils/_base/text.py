@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 import typing as t
 
@@ -86,9 +87,12 @@ def listing(names: t.Iterable[str], most: int = 8) -> str:
 
 def sequences(pairs: t.Iterable[t.Sequence[int]]) -> str:
     """Ranges for a sentence, for example `sequence 3, sequences 7 to 9`."""
-    return listing(
-        (f"sequence {first}" if first == last else f"sequences {first} to {last}" for first, last in pairs), 5
-    )
+    # A bucket can have millions of ranges. Those that are only counted need no text.
+    rest = iter(pairs)
+    named = [
+        f"sequence {one}" if one == last else f"sequences {one} to {last}" for one, last in itertools.islice(rest, 5)
+    ]
+    return listing([*named, *("" for _pair in rest)], 5)
 
 
 def and_more(number: int) -> str:

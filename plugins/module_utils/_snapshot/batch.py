@@ -92,6 +92,16 @@ class Batch:
     def sequences(self) -> list[int]:
         return self.column(SEQUENCE).tolist()
 
+    @functools.cached_property
+    def ranges(self) -> Ranges:
+        """The sequences. Raises ValueError unless they rise."""
+        if self and self.engine.kernels:
+            firsts, lasts = (array("Q", bytes(8 * len(self))) for _ends in range(2))
+            found = self.engine.run("runs", self.rows, len(self), firsts, lasts)
+            if found >= 0:
+                return Ranges.of_ends(firsts[:found], lasts[:found])
+        return Ranges.of(self.sequences)
+
     @property
     def times(self) -> array[int]:
         return array("q", self.column(TIME).tobytes())
@@ -245,7 +255,7 @@ def messages_of(batches: t.Iterable[Batch], payloads: bool = True) -> t.Iterator
 
 
 def sequences_of(batches: t.Iterable[Batch]) -> Ranges:
-    return Ranges.of(itertools.chain.from_iterable(batch.sequences for batch in batches))
+    return Ranges.chained(batch.ranges for batch in batches)
 
 
 def up_to(batches: t.Iterable[Batch], last: int) -> t.Iterator[Batch]:

@@ -33,11 +33,13 @@ class Ranges:
     A range takes 16 bytes.
     """
 
-    __slots__ = ("_count", "_firsts", "_lasts")
+    __slots__ = ("_count", "_dumped", "_firsts", "_lasts")
 
     def __init__(self, pairs: Iterable[tuple[int, int]] = ()) -> None:
         self._firsts, self._lasts = array("Q"), array("Q")
         self._count = 0
+        # A merge log writes all its records again for each new one.
+        self._dumped = b""
         for first, last in pairs:
             self._firsts.append(first)
             self._lasts.append(last)
@@ -65,6 +67,19 @@ class Ranges:
             last = chunk[-1]
         if firsts:
             lasts.append(last)
+        return cls.of_ends(firsts, lasts)
+
+    @classmethod
+    def chained(cls, parts: Iterable[Ranges]) -> Ranges:
+        """From parts that follow each other. Raises ValueError if they do not."""
+        firsts, lasts = array("Q"), array("Q")
+        for part in filter(None, parts):
+            if lasts and part.first <= lasts[-1]:
+                raise ValueError(f"sequence {part.first} is out of order after {lasts[-1]}")
+            touches = bool(lasts) and part.first == lasts[-1] + 1
+            del lasts[len(lasts) - touches :]
+            firsts += part.ends[0][touches:]
+            lasts += part.ends[1]
         return cls.of_ends(firsts, lasts)
 
     @classmethod
@@ -238,11 +253,14 @@ class Ranges:
 
     def dump(self) -> bytes:
         """As bytes: for each range, the distance from the one before and its length."""
+        if self._dumped:
+            return self._dumped
         parts, end, rest = [write_uvarint(self.runs)], 0, itertools.chain.from_iterable(self)
         while ends := list(itertools.islice(rest, _CHUNK)):
             parts.append(b"".join(map(_encoded, map(operator.sub, ends, [end, *ends]))))
             end = ends[-1]
-        return b"".join(parts)
+        self._dumped = b"".join(parts)
+        return self._dumped
 
     @classmethod
     def load(cls, data: bytes) -> Ranges:
@@ -268,7 +286,9 @@ class Ranges:
             raise ValueError("the ranges are truncated") from None
         except OverflowError:
             raise ValueError("a sequence number exceeds 64 bits") from None
-        return cls.of_ends(firsts, lasts)
+        made = cls.of_ends(firsts, lasts)
+        made._dumped = bytes(data)  # noqa: SLF001
+        return made
 
 
 def _uvarints(data: bytes, pos: int) -> Iterator[Iterable[int]]:

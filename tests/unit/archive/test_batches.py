@@ -89,6 +89,7 @@ def test_selections_and_encodings(engine, seed, first, v1):
         (selection.of(batch), list(filter(selected, messages))),
     ):
         assert list(part.messages()) == wanted
+        assert part.ranges == Ranges.of(one.sequence for one in wanted)
         sizes = [len(one.header) + one.payload_size for one in wanted]
         names = sum(len(one.subject.encode(errors="surrogateescape")) for one in wanted)
         assert part.totals().size() == sum(sizes) + names + sum(34 if one.header else 30 for one in wanted)
@@ -137,6 +138,19 @@ def test_many_subjects_match_like_one(subjects, pattern):
     assert matching({one.encode() for one in subjects}, pattern) == {
         one.encode() for one in subjects if matches(one, pattern)
     }
+
+
+def test_no_v1_block_spans_many_sequences(tmp_path):
+    """A server keeps an entry for each sequence of a block, also for the missing ones."""
+    messages = [Message(number * 40_000, writers.TIME, "a", b"", 0, b"") for number in range(1, 20)]
+    with open(tmp_path / "v1", "wb") as file:
+        out = writer.V1Writer(file, StreamMeta({"name": "S"}), writers.TIME)
+        for part in (messages[:1], messages[1:2], messages[2:]):
+            out.batch(batch_of(part))
+        out.finish({"last_seq": messages[-1].sequence}, ())
+    found = [next(block.records()) for block in blocks.read_blocks(tmp_path / "v1", None, 0)]
+    assert list(messages_of(found)) == messages
+    assert max(one.last - one.first for one in found) <= 100_000
 
 
 def test_an_index_with_three_million_subjects():

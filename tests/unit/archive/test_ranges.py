@@ -31,6 +31,7 @@ def test_ranges_are_sets(one: set[int], other: set[int], first: int, last: int) 
     assert part == Ranges.of(sorted(members(part)))
     assert ranges.outside(last) == max(number for number in range(last + 1) if number not in one)
     assert Ranges.load(ranges.dump()) == ranges
+    assert Ranges.chained((ranges.between(0, first), Ranges(), ranges.after(first))) == ranges
 
 
 @pytest.mark.parametrize("changes", [1, 300, 20_000])
@@ -63,3 +64,5 @@ def test_damaged_ranges_are_refused(data: bytes) -> None:
 def test_falling_sequences_are_refused() -> None:
     with pytest.raises(ValueError, match=r"sequence 4 .*after 5"):
         Ranges.of([5, 4])
+    with pytest.raises(ValueError, match=r"sequence 5 .*after 5"):
+        Ranges.chained((Ranges.span(1, 5), Ranges.span(5, 6)))

@@ -231,7 +231,7 @@ class _Chooser:
         within, parts = self._question.within, list[Ranges]()
 
         def missing(batch: Batch) -> Batch:
-            parts.append(sequences_of((batch,)))
+            parts.append(batch.ranges)
             batch = self._stored.selection.of(batch, self._unmatched)
             self._selected += len(batch)
             batch = (batch if within is None else batch.among(within)).without(self._shared)
@@ -242,7 +242,7 @@ class _Chooser:
             return batch
 
         tally = self._tally(map(missing, self._stored.batches(stop)))
-        return Ranges.covering(pair for part in parts for pair in part), tally
+        return Ranges.chained(parts), tally
 
     def _doubtful(self, batch: Batch) -> Batch:
         """The messages that `_can_return` has to see."""

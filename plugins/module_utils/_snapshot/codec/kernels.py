@@ -244,6 +244,20 @@ def mark(rows: Any, count: int, firsts: Any, lasts: Any, ranges: int, inside: in
     return 0
 
 
+def runs(rows: Any, count: int, firsts: Any, lasts: Any) -> int:
+    """Find the runs of consecutive sequences. Return their number, or -1 unless the sequences rise."""
+    found = last = 0
+    for index in range(count):
+        sequence = rows[index * COLUMNS + SEQUENCE]
+        if sequence <= last:
+            return -1
+        if not found or sequence - last > 1:
+            firsts[found] = sequence
+            found += 1
+        lasts[found - 1] = last = sequence
+    return found
+
+
 def compact(rows: Any, count: int, flags: Any) -> int:
     """Move the rows with a flag to the front, and return their number."""
     kept = 0
@@ -307,6 +321,7 @@ KERNELS: dict[Callable[..., int], str] = {
     to_entries: "BqnnnnBnB",
     to_records: "BqnnB",
     mark: "QnQQnnB",
+    runs: "qnqq",
     compact: "qnB",
     gather: "BqnnnnB",
     add_up: "qnq",
