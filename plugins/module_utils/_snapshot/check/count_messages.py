@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import base64
 import hashlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -25,6 +24,7 @@ from .engine import Engine
 #: Maximum number of subjects that are counted. With more, a check only says that there are more.
 MOST_SUBJECTS = 100_000
 MOST_SUBJECT = 65535
+_HASH_SIZE = 64
 
 
 @dataclass
@@ -68,9 +68,11 @@ class Tally:
             )
 
     def hashed(self) -> Tally:
-        """Return the same tally with a hash of 8 bytes for each subject."""
+        """Return the same tally with a hash in place of each long subject. Hashing all would take much longer."""
         if self.subjects is not None:
-            self.subjects = {hashlib.sha256(subject).digest()[:8] for subject in self.subjects}
+            long = [subject for subject in self.subjects if len(subject) >= _HASH_SIZE]
+            self.subjects.difference_update(long)
+            self.subjects.update([hashlib.sha512(subject).digest() for subject in long])
         return self
 
     def _cap(self) -> None:
@@ -79,16 +81,13 @@ class Tally:
 
     def to_json(self) -> dict[str, Any]:
         """Return a JSON-like value for another process, with hashed subjects."""
-        subjects = None if self.subjects is None else base64.b64encode(b"".join(sorted(self.subjects))).decode()
+        subjects = None if self.subjects is None else [subject.decode("latin-1") for subject in self.subjects]
         return {**vars(self), "subjects": subjects}
 
     @classmethod
     def from_json(cls, content: dict[str, Any]) -> Tally:
         packed = content["subjects"]
-        subjects = None
-        if packed is not None:
-            hashes = base64.b64decode(packed)
-            subjects = {hashes[at : at + 8] for at in range(0, len(hashes), 8)}
+        subjects = None if packed is None else {subject.encode("latin-1") for subject in packed}
         pairs = {key: tuple(content[key]) if content[key] else None for key in ("first", "last")}
         return cls(**{**content, **pairs, "largest": tuple(content["largest"]), "subjects": subjects})
 
