@@ -54,6 +54,9 @@ quick:
   - integration/restore/test_merge_incidents.py::test_two_losses_before_a_repair[oldest first-limits-V2]
   - integration/restore/test_merge_incidents.py::test_a_scheduled_backup_follows_a_killed_merge[reserved-merge-V2]
   - integration/restore/test_merge_after_rollbacks.py::test_the_merge_of_an_older_backup_hides_no_later_loss[longer first-keys-V2]
+  # V2 that is sent as V1.
+  - integration/restore/test_shortcut.py::test_both_ways_give_the_same_stream[with_consumers]
+  - integration/restore/test_shortcut.py::test_no_plain_text_reaches_an_encrypted_store[aes]
   # Sourcing streams.
   - integration/restore/test_sourcing_streams.py::test_a_lost_account_twice[single-limits]
   - integration/restore/test_sourcing_streams.py::test_only_the_origin_of_a_single_server[merge]

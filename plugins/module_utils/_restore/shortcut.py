@@ -153,7 +153,7 @@ async def _probe(
     if is_taken or not (may_create(js, name) and may_restore(js, name)):
         return None
     config = {"name": name, "storage": "file", "subjects": [name], "max_bytes": max_bytes, "metadata": {MARKER: name}}
-    info = None
+    subject, info = "", None
     try:
         subject = await js.restore(name, {"config": config, "state": {}}, timeout=js.connection.options.request_timeout)
         for chunk in (encode_stored(snapshot(config)), b""):
@@ -163,6 +163,7 @@ async def _probe(
     except ConnectionLostError:
         raise
     except NatsError:
-        pass
+        if subject:
+            await js.abort_restore(subject)  # a standalone server cannot run two restores at once
     await discard_probe(js, name)
     return info

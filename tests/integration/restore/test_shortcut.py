@@ -10,14 +10,18 @@ import shutil
 import time
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import format_ns
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore import shortcut
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.engine import accelerated
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.scanner import batch_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.writer import V2Writer
 
 from bench.small_messages import BUCKET
 from integration import converting as prelude
 from integration import rounds
 from integration.converting import converting
-from integration.expect import backed_up, fails, run_here, works
+from integration.expect import backed_up, data_of, fails, run_here, works
 from integration.restore.test_deferred_digest import record
 from servers import User, bulk, oracle
 from servers.ansible import ModuleProcess
@@ -252,6 +256,29 @@ def test_a_rewritten_backup_is_the_same_both_ways(pair, tmp_path, options, chain
         backed_up(pair[0], "S", path, mode="incremental")
     rounds.delete_all(pair[0])
     compare_both_ways(pair, path, tmp_path, **options)
+
+
+@pytest.mark.parametrize("expired", [3, 8, 42])
+def test_messages_expire_alike(pair, tmp_path, expired):
+    """From V1, a server removes them before it has loaded the consumers that wait for them."""
+    with_consumers(pair[0])
+    path = lost(pair[0], tmp_path / "backup")
+    snapshot = open_snapshot(data_of(path))
+    aged = [one._replace(time_ns=one.time_ns - 2 * HOUR * (one.sequence < 5 + expired)) for one in snapshot.messages()]
+    with open(data_of(path), "wb") as file:
+        edited = V2Writer(file, snapshot.consumers, time.time_ns())
+        edited.batch(batch_of(aged))
+        times = {"first_ts": format_ns(aged[0].time_ns), "last_ts": format_ns(aged[-1].time_ns)}
+        edited.finish({**snapshot.state, **times}, snapshot.consumers)
+    (path / "manifest.json").unlink()
+    content = json.loads((path / "backup.json").read_text())
+    (path / "backup.json").write_text(json.dumps({**content, "state": content["state"] | times}))
+    for server, wanted in zip(pair, (False, True), strict=True):
+        assert restore(server, path, wanted, config={"max_age": HOUR})[1] == ["converted" if wanted else "V2"]
+        wait_for(lambda server=server: rounds.messages(server, "S") == len(aged[expired:]), 30, "the expiry")
+    # Consumers notice by a timer that their pending messages are gone.
+    wait_for(lambda: look(pair[0]) == look(pair[1]), 30, "equal consumers")
+    assert go_on(pair[0], "S") == go_on(pair[1], "S")
 
 
 def test_a_merge_is_the_same_both_ways(pair, tmp_path):

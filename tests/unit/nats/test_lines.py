@@ -105,3 +105,10 @@ def test_a_line_is_a_value() -> None:
     assert Line.of("2.15.2") == Line((2, 15, 2))
     with pytest.raises(dataclasses.FrozenInstanceError):
         Line.of("2.15.2").version = (2, 16, 0)  # type: ignore[misc]
+
+
+@pytest.mark.parametrize(
+    ("version", "alike"), [("2.15.2", False), ("2.15.4", True), ("2.15.99", False), ("2.16.0", False)]
+)
+def test_only_compared_versions_restore_both_formats_alike(version, alike):
+    assert Line.of(version).restores_formats_alike is alike
