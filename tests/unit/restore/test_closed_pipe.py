@@ -25,7 +25,7 @@ def fixture_sending(monkeypatch):
     retries, slept = Retries(), []
     job = types.SimpleNamespace(name="A", replaced=types.SimpleNamespace(gone=False), rolls_back=False)
     execution = types.SimpleNamespace(phase=Phase.SEND, upload=Upload(), choice=Choice(Requests({}, {})), slept=slept)
-    execution.plan = job
+    execution.plan, execution.converts = job, False
     execution.refuse = lambda error: retries.after(error, types.SimpleNamespace(clustered=False), job, execution)
 
     async def sleep(seconds):
