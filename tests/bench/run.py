@@ -29,7 +29,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from bench import aged, chains, continuous, copies, playbook, small_messages, tenants, undo
+from bench import aged, chains, continuous, copies, playbook, replicated, small_messages, tenants, undo
 from bench import cluster as large
 from bench.accounts import account_restore, small_rows
 from bench.measuring import ENGINE, HIDING, MIB, Bench, Figure, Row, Side, heading, line, measure, rounds
@@ -212,6 +212,7 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
                 title = f"account of {SMALL_STREAMS} small R3 streams, restore, 3 servers"
                 yield account_restore(bench, names, kept, title, "wall ≥ 3", count)
         yield from tenants.rows(directory, count) if "tenants" in only else ()
+        yield from replicated.rows(directory, count, MESSAGES) if "replicated" in only else ()
         if only & continuous.ROWS:
             with Server(Options()) as server:
                 yield from continuous.rows(Bench(server, directory), server, count, only, size)
@@ -240,7 +241,7 @@ def main() -> None:
         "small_v1",
     ]
     every += ["again", "single", "cluster", "look", "places", "follow", "playbook", "undo", *sorted(continuous.ROWS)]
-    every += ["events_increment", "aged", "chains", "tenants", "runbooks"]
+    every += ["events_increment", "aged", "chains", "tenants", "runbooks", "replicated"]
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")
