@@ -264,8 +264,8 @@ options:
     description:
       - Maximum time to wait for replicas to catch up, and for mirrors and sourcing streams to reach their origin
         streams, in seconds. A timeout causes only a warning.
-      - For a replicated stream, the module waits at least 5.5 seconds. Until then, servers can report an empty
-        replica as current.
+      - Servers can report an empty replica as current for 5.5 seconds. So the module waits at least that long for a
+        replicated stream, unless the account's storage usage shows earlier that all replicas have the messages.
     type: float
     default: 60.0
 """

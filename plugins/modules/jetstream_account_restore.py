@@ -210,6 +210,16 @@ streams:
       elements: dict
       returned: with O(reset_consumers), which leaves out the streams without a selected consumer
       version_added: 1.4.0
+    available_at:
+      description: When applications could use the stream again. See M(natsops.jetstream.jetstream_stream_restore).
+      type: str
+      version_added: 1.4.0
+    replicated_at:
+      description:
+        - When the module saw that the stream was fully replicated. See M(natsops.jetstream.jetstream_stream_restore).
+        - The module checks the replicas after it has restored the last stream, so they can have caught up earlier.
+      type: str
+      version_added: 1.4.0
     recovery_point:
       description:
         - The time that a point-in-time restore reached (RFC 3339, server time).
@@ -290,6 +300,16 @@ set:
   description: Name of the restored backup set.
   type: str
   returned: when O(set) or O(before) is specified
+available_at:
+  description: The latest RV(streams[].available_at).
+  type: str
+  returned: when a stream has RV(streams[].available_at), and none failed
+  version_added: 1.4.0
+replicated_at:
+  description: The latest RV(streams[].replicated_at).
+  type: str
+  returned: with RV(available_at), when all those streams are fully replicated
+  version_added: 1.4.0
 recovery_point:
   description: The earliest RV(streams[].recovery_point).
   type: str

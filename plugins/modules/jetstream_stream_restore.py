@@ -218,6 +218,21 @@ consumers_reset:
         - That can happen if the new position lies among out-of-order acknowledgements, or if counting would take more
           than 50,000 requests (2,000 for C(dropped)).
       type: bool
+available_at:
+  description:
+    - When the stream had its messages, consumers and subjects again, so that applications could use it (RFC 3339,
+      managed node's time).
+  type: str
+  returned: when the stream was created, replaced or merged, or an interrupted restore was finished. Not in check mode.
+  version_added: 1.4.0
+replicated_at:
+  description:
+    - When the module saw that all replicas of the stream were current (RFC 3339, managed node's time). Before that,
+      the failure of one server can lose the stream.
+    - Not returned if a replica is offline, missing or still behind, or if O(settle_timeout) is too short to tell.
+  type: str
+  returned: with RV(available_at), when the stream is fully replicated
+  version_added: 1.4.0
 recovery_point:
   description:
     - The time that the restore reached (RFC 3339, server time).

@@ -57,7 +57,7 @@ def _row(cluster: Cluster, directory: Path, names: list[str], messages: int, goa
 
     def timed(restore: Callable[[], Figure]) -> Figure:
         bench.delete(*names)
-        time.sleep(1)  # a server responds before it has removed the files
+        time.sleep(2)  # the servers remove the files and report the free space after their response
         figure, ended = restore(), time.perf_counter()
         wait_until_current(cluster, names, messages)
         return dataclasses.replace(figure, wall=figure.wall + time.perf_counter() - ended)

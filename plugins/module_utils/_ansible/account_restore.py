@@ -18,7 +18,7 @@ from .._nats.subscriptions import TO_CHANGE_STREAMS
 from .._repository.errors import CriticalWarningError, RestoreError
 from .._repository.local.vanished import lacking
 from .._repository.repository import Repository
-from .._repository.results import RestoreResult, restore_json, summary_of_failures
+from .._repository.results import RestoreResult, recovery_times, restore_json, summary_of_failures
 from .._repository.selection import is_one_name
 from .._restore.account import AccountRestore, AccountRestoreOptions
 from .._restore.errors import nothing_done
@@ -125,6 +125,7 @@ async def _restore_account(
             "streams": [restore_json(result) for result in results],
             "summary": {name: statuses.count(name) for name in names},
             **({"recovery_point": min(reached)} if reached else {}),
+            **({} if "failed" in statuses else recovery_times(results)),
             **{key: list(found.values()) for key, found in refused.items() if found},
             **(with_both_names({"set": chosen.name, "set_finished_at": chosen.finished_at}) if chosen else {}),
         },

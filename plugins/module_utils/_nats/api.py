@@ -91,6 +91,8 @@ class JetStream:
         #: On the monotonic clock: when this client was made, and when each of its restores had sent all data.
         self.began = time.monotonic()
         self.restored: dict[str, float] = {}
+        #: The stream of each transfer that it has begun for a restore, whether that ended well or not.
+        self.transfers: list[str] = []
         #: Seconds to repeat a request that is rejected for lack of a leader.
         self.election_timeout = 0.0
         self.domain = ""

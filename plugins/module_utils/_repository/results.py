@@ -12,7 +12,7 @@ import typing as t
 
 from .._base.notes import Note, kinds, stream_details
 from .._base.text import and_more, count
-from .._base.times import with_both_names
+from .._base.times import format_time, with_both_names
 from .._nats.model import Json, StreamState
 from .manifest import Manifest
 
@@ -96,6 +96,9 @@ class RestoreResult:
     recovery_point: str = ""
     #: The fields about expired messages, as modules return them.
     expiry: Json = dataclasses.field(default_factory=dict)
+    #: On this host's clock: when the stream got its subjects, and when all its replicas were seen current. 0: never.
+    available_ns: int = 0
+    replicated_ns: int = 0
 
     @property
     def changed(self) -> bool:
@@ -174,6 +177,18 @@ def all_warnings(results: t.Iterable[StreamResult]) -> tuple[Note, ...]:
     return tuple(warning for result in results for warning in result.warnings)
 
 
+def recovery_times(results: t.Iterable[RestoreResult]) -> Json:
+    """When the last of the restored streams took messages again, and when all of them were fully replicated."""
+    restored = [one for one in results if one.available_ns]
+    if not restored:
+        return {}
+    times = {"available_at": max(one.available_ns for one in restored)}
+    fewer = any(field["field"] == "num_replicas" for one in restored for field in one.relaxed)
+    if all(one.replicated_ns for one in restored) and not fewer:
+        times["replicated_at"] = max(one.replicated_ns for one in restored)
+    return {name: format_time(at, 6) for name, at in times.items()}
+
+
 def restore_json(result: RestoreResult) -> Json:
     """A restored stream's result as modules return it."""
     answer: Json = {
@@ -186,6 +201,7 @@ def restore_json(result: RestoreResult) -> Json:
         "consumers": result.consumers,
         "consumers_created": list(result.consumers_created),
         **({"recovery_point": result.recovery_point} if result.recovery_point else {}),
+        **recovery_times([result]),
         **result.expiry,
     }
     if result.reason:

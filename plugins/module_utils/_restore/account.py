@@ -17,7 +17,7 @@ from .._base.files import bytes_in
 from .._base.lookup import is_dir, names_in
 from .._base.notes import Note
 from .._base.progress import meter
-from .._base.threads import in_thread
+from .._base.threads import in_thread, processors
 from .._base.turn import LITTLE, turn
 from .._nats.account_limits import reserved_by
 from .._nats.errors import ConnectionLostError, NatsError, OptionsError
@@ -46,7 +46,8 @@ from .order import Member, end_of, restore_order
 from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
 from .origins.sources import origins, sourced
-from .origins.wait import not_checked, wait_for_names
+from .origins.usage import Additions
+from .origins.wait import Settled, not_checked, wait_for_names
 from .plan import look_at_target
 from .preflight.capacity import all_fit
 from .preflight.orphans import orphans_at_risk
@@ -79,6 +80,8 @@ class AccountRestore:
         self._consumers: dict[str, tuple[str, ...]] = {}
         self._seen: dict[str, t.AbstractSet[str]] = {}
         self._ahead = asyncio.Semaphore(1 if options.on_error == "stop" else _AHEAD)
+        # Checks share the interpreter. If all ran at once, the servers would be idle until all had ended.
+        self._checking = asyncio.Semaphore(max(processors(), 2))
 
     async def run(self) -> list[RestoreResult]:
         """Restore every selected stream; returns their results, sorted by name.
@@ -112,7 +115,7 @@ class AccountRestore:
             done, timeout = list((await self._in_order(members, target)).values()), self._options.stream.settle_timeout
             results += await conclude(self._session, target, done, timeout, check=self._check)
             if self._options.stream.origins and not self._check:
-                results = await self._settle(results)
+                results = await self._settle(results, target)
         return sorted(map(self._with_age, results), key=lambda result: result.stream)
 
     async def _with_selected_consumers(self, members: t.Sequence[Member]) -> list[Member]:
@@ -177,21 +180,23 @@ class AccountRestore:
         later = origins(member.config) & target.gone_back.keys() - {member.name}
         return bool(later - self._seen[member.name])
 
-    async def _settle(self, results: t.Sequence[RestoreResult]) -> list[RestoreResult]:
+    async def _settle(self, results: t.Sequence[RestoreResult], target: Target) -> list[RestoreResult]:
         """Wait for the replicas and origins of all restored streams together."""
         names = [result.stream for result in results if result.changed]
         timeout = self._options.stream.settle_timeout
+        additions = Additions(target.account, target.streams, {r.stream: r.backup_state for r in results if r.changed})
         try:
-            notes = await self._session.run(lambda js: wait_for_names(js, names, timeout))
+            settled = await self._session.run(lambda js: wait_for_names(js, names, timeout, additions))
         except ConnectionLostError as exc:
-            notes = not_checked(names, f": {exc}")
+            settled = not_checked(names, f": {exc}")
         return [
             dataclasses.replace(
                 result,
                 warnings=(
                     *await with_expired_consumers(self._session.js, result.warnings),
-                    *notes.get(result.stream, ()),
+                    *settled.get(result.stream, Settled()).warnings,
                 ),
+                replicated_ns=settled.get(result.stream, Settled()).replicated_ns,
             )
             for result in results
         ]
@@ -266,7 +271,8 @@ class AccountRestore:
             )
             return without_later_damage(found, options.selection.until_ns, stop)
 
-        backup = await in_thread(look)
+        async with self._checking:
+            backup = await in_thread(look)
         backup.require_valid()
         if backup.stream != member.name:
             raise InvalidBackupError(

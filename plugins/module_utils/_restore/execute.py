@@ -44,7 +44,8 @@ from .origins.followers import (
 from .origins.positions import remove_placeholders
 from .origins.sources import copying_from, same_but_starts
 from .origins.starts import continue_after_restore, note_on_start, skip_copied
-from .origins.wait import reaches_origins, wait_for_streams
+from .origins.usage import Additions
+from .origins.wait import Settled, reaches_origins, wait_for_streams
 from .preflight.requests import capacity_for, plan_rollback, tried_out, try_rollback
 from .preflight.trial import trials_for, try_with_probe
 from .preflight.unloaded import probe_for_files
@@ -165,6 +166,7 @@ class Execution:
         small_blocks = self.plan.backup.format == "V2" and 0 < self.upload.chunk_size <= SMALL
         async with fitted(js, self.plan.backup.size, self.upload) as (upload, arrived):
             faster = await conversion_for(js, self._job, self.plan, config, delivery) if is_first else None
+            js.transfers.append(name)
             subject, sent = await self._announce(config)
             if faster is not None:
                 read, self.converts = faster(sent), True
@@ -194,6 +196,7 @@ class Execution:
             js, delivery.backup, self._arrived, plan.config, wanted, job.options.settle_timeout
         )
         job.replaced.note_opening()
+        opened_ns = time.time_ns() if self._is_marked else 0
         await delivery.resume_consumers(self._arrived)
         self._info = finished.info
         self._warnings += [*self._notes_on_identity(), *delivery.notes, *finished.warnings]
@@ -201,6 +204,7 @@ class Execution:
             self._result,
             consumers_created=tuple(sorted({*delivery.added, *finished.created})),
             relaxed=(*self._result.relaxed, *finished.relaxed),
+            available_ns=opened_ns,
         )
 
     async def verify(self) -> RestoreResult:
@@ -219,8 +223,10 @@ class Execution:
         notes += await watch_empty_mirrors(js, info.name, self._mirrors, job.options.settle_timeout)
         notes += notes_on_lead(js, info, backup.up_to, job.target.gone_back)
         notes += notes_on_loss(js, backup, plan.config)
+        settled = Settled()
         if job.options.origins:
-            notes += (await wait_for_streams(js, [info], job.options.settle_timeout))[info.name]
+            additions = Additions(job.target.account, job.target.streams, {info.name: backup.state})
+            settled = (await wait_for_streams(js, [info], job.options.settle_timeout, additions))[info.name]
         return dataclasses.replace(
             self._result,
             status=plan.status,
@@ -229,7 +235,8 @@ class Execution:
             after=info.config,
             safety_backup=replaced.summary(),
             would_lose=replaced.lost or self._result.would_lose,
-            warnings=(*self._result.warnings, *notes),
+            warnings=(*self._result.warnings, *notes, *settled.warnings),
+            replicated_ns=settled.replicated_ns,
         )
 
     async def undo_phase(self, failure: BaseException) -> None:

@@ -53,6 +53,7 @@ def test_the_offline_replica_catches_up(make_cluster, tmp_path, on_conflict, ret
     result = rounds.restore_stream(cluster, tmp_path / "APP" / "S", **options)
     (warning,) = rounds.warned(result, "replicas_behind", cause="offline")
     assert down.name in warning
+    assert ("available_at" in result, "replicated_at" in result) == (True, False)
     assert oracle.stream_info(cluster, "S")["config"]["num_replicas"] == 3
     assert oracle.fetch(cluster, "S") == saved
     down.start()
@@ -257,6 +258,7 @@ def test_runbooks(make_cluster, tmp_path, runbook, variables):
     ran = runbooks.run(runbook, **variables)
     assert ran.report["outcome"] == "done", ran.output
     assert any(f"{down.name} is offline" in one for one in ran.report["warnings"]), ran.output
+    assert any("Full replication was not confirmed for APP > S." in one for one in ran.report["evidence"])
     assert (oracle.fetch(cluster, "S"), oracle.stream_info(cluster, "S")["config"]["num_replicas"]) == (saved, 3)
 
 

@@ -158,6 +158,8 @@ class MergeExecution(_Merging):
             consumers=sent.consumers,
             consumers_created=tuple(dict.fromkeys((*(one.name for one in merge.lost), *sent.consumers_created))),
             relaxed=sent.relaxed,
+            available_ns=sent.available_ns,
+            replicated_ns=sent.replicated_ns,
             safety_backup=self.live.summary(),
             merge={**result.summary(merge), "held_seconds": self.live.held_for()},
             warnings=(*found.warnings, *notes_on_doubts(merge.name, merge.live.consumers), *later),

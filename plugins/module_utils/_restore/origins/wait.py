@@ -7,6 +7,8 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import dataclasses
 import functools
 import time
 import typing as t
@@ -14,7 +16,7 @@ import typing as t
 from ..._base.notes import Note
 from ..._base.progress import meter
 from ..._base.text import is_or_are, listing
-from ..._base.waiting import retried, until
+from ..._base.waiting import Deadline, retried, until, within
 from ..._nats.api import JetStream
 from ..._nats.errors import (
     ConnectionLostError,
@@ -24,21 +26,35 @@ from ..._nats.errors import (
     RequestTimeoutError,
 )
 from ..._nats.model import Json, StreamInfo, replicas_of
-from ..._nats.replicas import SECOND_REQUEST, PeerView, group_view, why_not_replicated
+from ..._nats.replicas import HEARD, SECOND_REQUEST, PeerView, group_view, why_not_replicated
+from ..live.consumers import wait_for_assignment_check
 from .stalled import resume_copying
+from .usage import Additions, wait_until_stored
 
 # Seconds to wait for an origin that does not answer. The server goes on trying afterwards.
 _SILENT = 5.0
 _ASK = 2.0
 _SCALE_UP = 60.0
 _PARALLEL = 32
-_FIRST_PAUSE, _LAST_PAUSE = 0.25, 2.0
+_FIRST_PAUSE, _LAST_PAUSE = 0.1, 2.0
+# A pause grows by a share of the time waited so far, and by seconds for each stream that is polled.
+_PAUSE_SHARE, _PAUSE_EACH = 0.05, 0.005
 THERE, ABSENT, SILENT, UNKNOWN = "there", "absent", "silent", "unknown"
 # An origin: the prefix of the API where it is, empty in the same account, and its name.
 Origin = tuple[str, str]
 
 
-async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) -> dict[str, list[Note]]:
+@dataclasses.dataclass(frozen=True)
+class Settled:
+    """The end of the wait for one stream. `replicated_ns`: when all its replicas were seen current; 0 if never."""
+
+    warnings: tuple[Note, ...] = ()
+    replicated_ns: int = 0
+
+
+async def wait_for_names(
+    js: JetStream, names: t.Sequence[str], timeout: float, additions: Additions
+) -> dict[str, Settled]:
     """`wait_for_streams` for streams with these names. A stream that cannot be checked gets a warning."""
     if not names:
         return {}
@@ -46,37 +62,44 @@ async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) 
         found = {info.name: info for info in (await js.streams()).items}
         # A cluster leaves a stream out of its list while it has no leader.
         for name in sorted(set(names) - set(found)):
-            if info := await retried(functools.partial(js.find_stream, name), _electing, timeout, pause=_FIRST_PAUSE):
+            if info := await retried(functools.partial(js.find_stream, name), _electing, timeout, pause=0.25):
                 found[name] = info
     except ConnectionLostError:
         raise
     except NatsError as exc:
         return not_checked(names, f" ({exc}).")
-    return await wait_for_streams(js, [found[name] for name in names if name in found], timeout)
+    return await wait_for_streams(js, [found[name] for name in names if name in found], timeout, additions)
 
 
-def not_checked(names: t.Iterable[str], why: str) -> dict[str, list[Note]]:
+def not_checked(names: t.Iterable[str], why: str) -> dict[str, Settled]:
     """The warning for each stream that could not be waited for. `why`: the end of its sentence."""
     text = f"could not check its replicas and origin streams{why}"
-    return {one: [Note("replicas_behind", f"stream {one}: {text}", cause="not_checked", stream=one)] for one in names}
+    return {
+        one: Settled((Note("replicas_behind", f"stream {one}: {text}", cause="not_checked", stream=one),))
+        for one in names
+    }
 
 
 def _electing(exc: Exception) -> bool:
     return isinstance(exc, (JetStreamUnavailableError, RequestTimeoutError))
 
 
-async def wait_for_streams(js: JetStream, infos: t.Sequence[StreamInfo], timeout: float) -> dict[str, list[Note]]:
-    """Wait for all these streams together, `timeout` seconds at most; returns warnings by stream."""
-    waits = [_whole_and_copying(js, infos, timeout), _Origins(js, infos, timeout).run()]
-    warnings: dict[str, list[Note]] = {info.name: [] for info in infos}
-    for found in await asyncio.gather(*waits):
-        for name, texts in found.items():
-            warnings[name] += texts
-    return warnings
+async def wait_for_streams(
+    js: JetStream, infos: t.Sequence[StreamInfo], timeout: float, additions: Additions | None = None
+) -> dict[str, Settled]:
+    """Wait for all these streams together, `timeout` seconds at most."""
+    replicas = _Replicas(js, infos, timeout, additions)
+    found = await asyncio.gather(_whole_and_copying(js, replicas, infos, timeout), _Origins(js, infos, timeout).run())
+    return {
+        name: Settled(tuple(note for notes in found for note in notes.get(name, ())), replicas.current_at.get(name, 0))
+        for name in (info.name for info in infos)
+    }
 
 
-async def _whole_and_copying(js: JetStream, infos: t.Sequence[StreamInfo], timeout: float) -> dict[str, list[Note]]:
-    warnings, limit = await _Replicas(js, infos, timeout).after_restore(), asyncio.Semaphore(_PARALLEL)
+async def _whole_and_copying(
+    js: JetStream, replicas: _Replicas, infos: t.Sequence[StreamInfo], timeout: float
+) -> dict[str, list[Note]]:
+    warnings, limit = await replicas.after_restore(), asyncio.Semaphore(_PARALLEL)
 
     async def resume(info: StreamInfo) -> None:
         async with limit:
@@ -134,21 +157,23 @@ class _Wait:
 
     async def _watch(self) -> list[StreamInfo]:
         """Wait; returns the streams as they were last."""
-        pause = _FIRST_PAUSE
         gone: set[str] = set()
         while True:
             waiting = [info for info in self._infos.values() if info.name not in gone and self._waits(info)]
-            if not waiting or time.monotonic() - self._began > self._timeout:
+            waited = time.monotonic() - self._began
+            if not waiting or waited > self._timeout:
                 meter.wait("")
                 return list(self._infos.values())
             meter.wait(f"Waiting for {self._what} of {listing(info.name for info in waiting)}")
-            await asyncio.sleep(pause)
-            pause = min(pause * 1.5, _LAST_PAUSE)
+            await asyncio.sleep(min(_FIRST_PAUSE + _PAUSE_SHARE * waited + _PAUSE_EACH * len(waiting), _LAST_PAUSE))
             for info, now in zip(waiting, await asyncio.gather(*(self._look(info.name) for info in waiting))):
                 if now is None:
                     gone.add(info.name)
                 else:
-                    self._infos[info.name] = now
+                    self._saw(now)
+
+    def _saw(self, info: StreamInfo) -> None:
+        self._infos[info.name] = info
 
     async def _look(self, name: str) -> StreamInfo | None:
         async with self._limit:
@@ -165,8 +190,22 @@ class _Replicas(_Wait):
 
     _what = "the replicas"
 
+    def __init__(
+        self, js: JetStream, infos: t.Iterable[StreamInfo], timeout: float, additions: Additions | None = None
+    ) -> None:
+        super().__init__(js, infos, timeout)
+        self._additions = additions
+        #: When each stream was seen with all its replicas current, at a time when its leader could know that.
+        self.current_at: dict[str, int] = {}
+        self._unsure: t.Collection[str] = ()
+
+    def _saw(self, info: StreamInfo) -> None:
+        super()._saw(info)
+        if info.name not in self._unsure and not _lack(info):
+            self.current_at.setdefault(info.name, time.time_ns())
+
     def _waits(self, info: StreamInfo) -> bool:
-        return replicas_of(info.config) > 1 and bool(why_not_replicated(info, ignored=self._down(info)))
+        return replicas_of(info.config) > 1 and bool(_lack(info, self._down(info)))
 
     def _down(self, info: StreamInfo) -> tuple[PeerView, ...]:
         return group_view(info.cluster).down(self._js.servers.live)
@@ -182,17 +221,41 @@ class _Replicas(_Wait):
     async def after_restore(self) -> dict[str, list[Note]]:
         """`run`, but not before the leaders know which replicas have no data yet."""
         names = [name for name, one in self._infos.items() if replicas_of(one.config) > 1 and one.state.messages]
+        for name in self._infos.keys() - names:
+            self._saw(self._infos[name])
         if names:
             with meter.waiting(f"Waiting for the replicas of {listing(names)}"):
-                await asyncio.sleep(min(SECOND_REQUEST, self._timeout))
-            self._infos.update({now.name: now for now in await asyncio.gather(*map(self._look, names)) if now})
+                await self._wait_until_known(names)
         return await self.run()
+
+    async def _wait_until_known(self, names: t.Sequence[str]) -> None:
+        deadline = Deadline(min(SECOND_REQUEST, self._timeout))
+        if stored := await self._stored(deadline):
+            for name in names:
+                self._saw(stored[name])
+            # Otherwise a consumer would return if the caller deleted it right after the run.
+            await asyncio.gather(*(wait_for_assignment_check(self._js, stored[name]) for name in names))
+            return
+        await asyncio.sleep(deadline.left)
+        self._unsure = set(names) if self._timeout < SECOND_REQUEST else ()
+        for now in filter(None, await asyncio.gather(*map(self._look, names))):
+            self._saw(now)
+
+    async def _stored(self, deadline: Deadline) -> dict[str, StreamInfo]:
+        """The streams, if the account's usage proves in time that their replicas have all messages."""
+        additions, infos = self._additions, list(self._infos.values())
+        # A mirror or a sourcing stream needs the time to show whether it has stalled.
+        if additions and additions.are_provable(self._js.transfers) and not any(map(_origins, infos)):
+            with contextlib.suppress(asyncio.TimeoutError, NatsError):
+                found = await within(wait_until_stored(self._js, additions, infos), deadline.left)
+                return {info.name: info for info in found}
+        return {}
 
     def _warning(self, info: StreamInfo) -> Note:
         return Note(
             "replicas_behind",
             f"stream {info.name}: the replicas did not catch up within {self._timeout:g} s: "
-            f"{why_not_replicated(info)}. Until they do, a single server failure can lose the stream. Check them with "
+            f"{_lack(info)}. Until they do, a single server failure can lose the stream. Check them with "
             "nats stream info.",
             cause="timeout",
             stream=info.name,
@@ -208,6 +271,13 @@ class _Replicas(_Wait):
             cause="offline",
             stream=info.name,
         )
+
+
+def _lack(info: StreamInfo, ignored: t.Collection[PeerView] = ()) -> str:
+    """`why_not_replicated`, and silent followers. One that stops while it copies the data stays current for 10 s."""
+    others = (one for one in group_view(info.cluster).others if one not in ignored)
+    silent = [one.name or one.peer for one in others if one.active >= HEARD]
+    return why_not_replicated(info, ignored=ignored) or (f"it has no response from {listing(silent)}" if silent else "")
 
 
 class _Origins(_Wait):

@@ -192,6 +192,9 @@ class Row(t.TypedDict, total=False):
     as_of: str | None
     #: Only of a point-in-time restore.
     recovery_point: str
+    #: Only if the module has returned them.
+    available_at: str
+    replicated_at: str
     #: Only of a merge.
     returned: int
     kept: int
@@ -618,6 +621,7 @@ def close(report: Draft, facts: RestoreFacts, runs: t.Sequence[RestoreRun], brok
     }
     warnings = details(warnings_of(runs))
     report["warnings"] = [*report.get("warnings", ()), *warnings]
+    report["evidence"] = [*report.get("evidence", ()), *_recovery_times(streams)]
     verdict.append(report, expiry_summary(streams, warnings))
     partly = text.listing(having("not_compared"), 3)
     return verdict.close(
@@ -625,6 +629,20 @@ def close(report: Draft, facts: RestoreFacts, runs: t.Sequence[RestoreRun], brok
         broken=[*(verdict.named(word, names) for word, names in left.items() if names), *broken],
         unchecked=[f"parts of {partly} (see the warnings)"] if partly else [],
     )
+
+
+def _recovery_times(streams: t.Mapping[str, RestoredStream]) -> list[str]:
+    """When the restored streams took messages again, and when they were fully replicated."""
+    restored = {name: one for name, one in streams.items() if one.get("available_at")}
+    if not restored:
+        return []
+    available = max(one["available_at"] for one in restored.values())
+    said = f"The restored streams were available to applications at {available}."
+    if unseen := [name for name, one in restored.items() if not one.get("replicated_at")]:
+        return [f"{said} Full replication was not confirmed for {text.listing(unseen, 4)}."]
+    replicated = max(one["replicated_at"] for one in restored.values())
+    later = (values.moment(replicated, "replicated_at") - values.moment(available, "available_at")) / SECOND
+    return [f"{said} They were fully replicated {text.duration(later)} later."]
 
 
 def describe_skipped(rows: t.Iterable[Row]) -> str:
@@ -864,8 +882,9 @@ def rows_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[R
             row.update(
                 {"returned": merge["returned"], "kept": merge["kept"], "held_seconds": merge.get("held_seconds")}
             )
-        if one.get("recovery_point"):
-            row["recovery_point"] = one["recovery_point"]
+        for key in ("recovery_point", "available_at", "replicated_at"):
+            if one.get(key):
+                row[key] = one[key]
         moment = (one.get("selected") or {}).get("moment") or {}
         rows.append({**row, "as_of": moment.get("from") or backup.get("current_at") or backup.get("finished_at")})
     return rows

@@ -474,6 +474,8 @@ class RestoredStream(t.TypedDict, total=False):
     stream: str
     status: str
     cause: t.Literal["not_backed_up"]
+    available_at: str
+    replicated_at: str
     recovery_point: str
     reason: str
     path: str
