@@ -12,12 +12,12 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from bench import aged, small_messages
+from bench import aged, replicated, small_messages
 from bench.counting import READS_AND_WRITES, SNAPSHOT_CALLS
 from bench.link import Link
 from bench.measuring import Bench
 from bench.scale import add_history, fill
-from servers import Options, Server
+from servers import Cluster, Options, Server, oracle
 from servers.ansible import ModuleProcess
 
 RECORDED = Path(__file__).with_name("counts.json")
@@ -78,6 +78,31 @@ def of_small_messages() -> Counts:
     return found
 
 
+def of_replicated() -> Counts:
+    """The restore of an account with three replicas. It polls until they are current, so reads are not counted."""
+    names = [f"EVENTS{number:02}" for number in range(replicated.STREAMS)]
+    with Cluster(Options()) as cluster, tempfile.TemporaryDirectory() as root:
+        bench, file = Bench(cluster, Path(root)), Path(root, "counts")
+        options = {**cluster.connection(), "path": replicated.back_up(bench, names, MESSAGES // 50)}
+        env = {"NATSOPS_PRELUDE": PRELUDE, "NATSOPS_COUNTS": str(file), "NATSOPS_COUNT_CALLS": "1"}
+        bench.delete(*names)
+
+        async def changes() -> int:
+            client = await oracle.connect(cluster)
+            kinds = ("CREATE", "RESTORE", "UPDATE", "DELETE")
+            heard = [await client.subscribe(f"$JS.API.*.{kind}.>") for kind in kinds]
+            await client.flush()
+            result = await asyncio.to_thread(ModuleProcess("jetstream_account_restore", options, env=env).wait)
+            assert "replicated_at" in result, result["msg"]
+            await client.close()
+            return sum(one.delivered for one in heard)
+
+        requests = asyncio.run(changes())
+        counts = json.loads(file.read_text(encoding="utf-8"))
+    own = {name: counts[name] for name in (SNAPSHOT_CALLS, "KiB allocated", "file operations")}
+    return {"restore with three replicas": {**own, "requests that change streams": requests}}
+
+
 def grown(before: Counts, now: Counts) -> list[str]:
     """A line for each operation without recorded counts, and for each count that has grown too much."""
     unknown = [
@@ -105,7 +130,7 @@ def _allowed(name: str, recorded: int) -> float:
 
 def main() -> str | None:
     """Entry point."""
-    now = {**counted(), **of_small_messages()}
+    now = {**counted(), **of_small_messages(), **of_replicated()}
     for title, counts in now.items():
         print(f"{title}: {', '.join(f'{value:,} {name}' for name, value in sorted(counts.items()))}")
     if "--record" in sys.argv:
