@@ -12,6 +12,8 @@ import math
 OPTIONS = (
     ("gigabytes", 10_000, "total stream size in GB, counting one replica"),
     ("streams", 1000, "number of streams"),
+    ("replicas", 3, "replicas of each stream"),
+    ("message-bytes", 1000, "average message size in bytes"),
     ("new", 2, "new data per day, in percent of the total size"),
     ("packed", 70, "compressed size, in percent of the original"),
     ("days", 30, "daily backup sets to keep"),
@@ -19,10 +21,13 @@ OPTIONS = (
     ("interval", 5, "seconds between incremental backups"),
     ("link", 1000, "bandwidth in Mbit/s between the servers and the backup host"),
     ("backup-rate", 316, "measured backup throughput in MB/s"),
-    ("restore-rate", 218, "measured restore throughput in MB/s"),
+    ("restore-rate", None, "measured throughput of a restore with one replica, in MB/s"),
+    ("replication-rate", None, "measured throughput of the replication after a restore, in MB/s"),
 )
-#: Seconds for each stream, whatever its size: in a backup, and in a restore with three replicas.
-BACKUP_EACH, RESTORE_EACH = 0.006, 0.06
+#: Seconds for each stream, whatever its size: in a backup, and for each of its replicas in a restore.
+BACKUP_EACH, RESTORE_EACH = 0.006, 0.015
+#: Megabytes in a second, and seconds for each message: of the server that receives a restore, and of each follower.
+RECEIVER, FOLLOWER = (218, 3.8e-6), (190, 2.2e-6)
 #: Megabytes of a stream's directory in each set, and streams on a page of the list.
 DIRECTORY, PAGE = 0.004, 256
 #: How often a new message is uploaded, with compaction. Megabytes of metadata for a stream in an interval.
@@ -41,6 +46,20 @@ def span(seconds: float) -> str:
     return f"{seconds / 3600:.1f} h" if seconds >= 3600 else f"{seconds / 60:.1f} min"
 
 
+def recovery(given: argparse.Namespace) -> tuple[float, float]:
+    """Seconds until the restored streams take messages, and the further seconds until they are fully replicated."""
+    size, followers = given.gigabytes * 1000, max(given.replicas - 1, 0)
+
+    def seconds(rate: float, each: float) -> float:
+        return float(size / rate + size * 1e6 / given.message_bytes * each)
+
+    transfer = size * given.packed / 100 / (given.link / 8)
+    restore = size / given.restore_rate if given.restore_rate else seconds(*RECEIVER)
+    replication = size / given.replication_rate if given.replication_rate else followers * seconds(*FOLLOWER)
+    elections = given.streams * RESTORE_EACH
+    return max(transfer, restore) + elections, replication + followers * elections if followers else 0
+
+
 def estimate(given: argparse.Namespace) -> dict[str, str]:
     """Each figure by its name."""
     size, packed, link = given.gigabytes * 1000, given.packed / 100, given.link / 8
@@ -49,6 +68,7 @@ def estimate(given: argparse.Namespace) -> dict[str, str]:
     disk = size * packed * (1 + given.merges) + given.days * (daily + given.streams * DIRECTORY)
     # At most, every stream changes in every interval, and a chain ends at half the size of its full backup.
     uploads = daily * packed * (UPLOADS + 2) + given.streams * METADATA * 86400 / given.interval
+    restore, replication = recovery(given)
     return {
         "first backup": span(size / min(given.backup_rate, link / packed) + given.streams * BACKUP_EACH),
         "disk": f"{disk / 1000:,.0f} GB",
@@ -56,16 +76,24 @@ def estimate(given: argparse.Namespace) -> dict[str, str]:
         "uploads per day": f"up to {uploads / 1000:,.0f} GB",
         "requests per idle backup": f"{2 + math.ceil(given.streams / PAGE)}, plus one per stream with consumers",
         "RPO": f"{2 * given.interval:g} s" if daily / 86400 < link else "unbounded: the link is too slow",
-        "RTO": span(size / min(given.restore_rate, link / packed) + given.streams * RESTORE_EACH),
+        "restore": span(restore),
+        "replication": span(replication),
+        "RTO": span(restore + replication),
     }
+
+
+def parse(words: list[str] | None = None) -> argparse.Namespace:
+    """The options of a command line."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    for name, default, meaning in OPTIONS:
+        shown = default or "estimated from the message size"
+        parser.add_argument(f"--{name}", type=amount, default=default, help=f"{meaning} (default: {shown})")
+    return parser.parse_args(words)
 
 
 def main() -> None:
     """Print the figures."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    for name, default, meaning in OPTIONS:
-        parser.add_argument(f"--{name}", type=amount, default=default, help=f"{meaning} (default: {default})")
-    for name, figure in estimate(parser.parse_args()).items():
+    for name, figure in estimate(parse()).items():
         print(f"{name}: {figure}")
 
 

@@ -183,6 +183,8 @@ summary:
     - C(messages) and C(bytes) are the amounts compared. C(rate) is in bytes per second, and C(seconds) is the total
       duration.
     - C(rto) is the recovery time, in seconds spent verifying and restoring.
+    - C(replication_seconds) is the estimated time that a cluster needs after that, until all streams are fully
+      replicated.
     - C(rpo) is the age of the oldest backup, in seconds. It is V(null) if no backup has a manifest.
   type: dict
   returned: success
@@ -267,6 +269,13 @@ streams:
       description: Time spent verifying and restoring, in seconds. This is the recovery time (RTO) on the managed
         node.
       type: float
+    replication_seconds:
+      description:
+        - Estimated time that the stream's other replicas need to copy it after a restore, in seconds. It is 0 for a
+          stream with one replica.
+        - The drill does not measure it. It follows from the stream's size, message count and replicas.
+      type: float
+      version_added: 1.4.0
     rate:
       description: Restore throughput, in bytes per second.
       type: int

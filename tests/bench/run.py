@@ -29,7 +29,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from bench import aged, chains, continuous, copies, playbook, replicated, small_messages, tenants, undo
+from bench import aged, chains, continuous, copies, playbook, recovery, replicated, small_messages, tenants, undo
 from bench import cluster as large
 from bench.accounts import account_restore, small_rows
 from bench.measuring import ENGINE, HIDING, MIB, Bench, Figure, Row, Side, heading, line, measure, rounds
@@ -241,7 +241,7 @@ def main() -> None:
         "small_v1",
     ]
     every += ["again", "single", "cluster", "look", "places", "follow", "playbook", "undo", *sorted(continuous.ROWS)]
-    every += ["events_increment", "aged", "chains", "tenants", "runbooks", "replicated"]
+    every += ["events_increment", "aged", "chains", "tenants", "runbooks", "replicated", "sizing"]
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")
@@ -264,6 +264,7 @@ def main() -> None:
         "follow": continuous.follow(options.seconds, options.cases.split(",")),
         "aged": aged.table(options.seconds),
         "chains": chains.table(),
+        "sizing": recovery.table(),
         "playbook": playbook.table(options.rounds),
         "runbooks": tenants.table(),
     }

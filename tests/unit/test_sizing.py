@@ -5,8 +5,13 @@
 
 from __future__ import annotations
 
+import runpy
 import subprocess
 import sys
+import types
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.drill import Drill
 
 from tools.checkout import ROOT
 
@@ -24,6 +29,24 @@ def test_the_page_shows_what_it_prints() -> None:
 
 def test_a_slow_link_decides() -> None:
     # 360 GB at 10 MB a second.
-    assert "RTO: 10.0 h" in sizing("--gigabytes 360 --streams 1 --packed 100 --link 80")
+    assert "RTO: 10.0 h" in sizing("--gigabytes 360 --streams 1 --packed 100 --link 80 --replicas 1")
     assert "the link is too slow" in sizing("--link 1")
     assert all(value in sizing("--link 0") for value in ("--link:", "above 0"))
+
+
+def test_the_recovery_time_includes_replication() -> None:
+    words = "--gigabytes 360 --streams 1 --restore-rate 100 --replication-rate 50"
+    assert "restore: 1.0 h\nreplication: 2.0 h\nRTO: 3.0 h" in sizing(words)
+    assert "restore: 1.0 h\nreplication: 0.0 min\nRTO: 1.0 h" in sizing(f"{words} --replicas 1")
+
+
+@pytest.mark.parametrize("replicas", [1, 3, 5])
+@pytest.mark.parametrize("message_bytes", [100, 100_000])
+def test_a_drill_estimates_the_same_replication(replicas, message_bytes) -> None:
+    calculator = runpy.run_path(str(ROOT / "extensions/sizing/sizing.py"))
+    given = calculator["parse"](
+        f"--gigabytes 1 --streams 1 --replicas {replicas} --message-bytes {message_bytes}".split()
+    )
+    backup = types.SimpleNamespace(config={"num_replicas": replicas})
+    reading = types.SimpleNamespace(messages=10**9 // message_bytes, size=10**9)
+    assert Drill(backup, "identical", reading).replication_seconds == pytest.approx(calculator["recovery"](given)[1])

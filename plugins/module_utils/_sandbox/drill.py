@@ -22,7 +22,7 @@ from .._base.progress import meter
 from .._base.threads import in_thread
 from .._base.times import now
 from .._nats.errors import NatsError
-from .._nats.model import Json
+from .._nats.model import Json, replicas_of
 from .._nats.options import make_options
 from .._nats.session import Session
 from .._repository.checks.backup import Backup, inspect
@@ -55,6 +55,8 @@ _PATIENCE = 5.0
 _LAST_WORDS = 0.3
 # The maximum that a server accepts.
 _MAX_PAYLOAD = 64 * 1024 * 1024
+# Seconds that a follower needs for a stream, for each message and for each byte, as in extensions/sizing/sizing.py.
+_FOLLOWER = 0.015, 2.2e-6, 1 / 190e6
 
 
 class DrillRun:
@@ -354,6 +356,15 @@ class Drill:
     def restore_seconds(self) -> float:
         """Seconds for the download, the check, the merge and the restore on this machine."""
         return sum(self.seconds.get(name, 0.0) for name in ("download", "verify", "merge", "restore"))
+
+    @property
+    def replication_seconds(self) -> float:
+        """The estimated seconds that a cluster needs after the restore, until all replicas are current."""
+        if self.status not in ("identical", "different"):
+            return 0.0
+        each, message, byte = _FOLLOWER
+        followers = max(replicas_of(self.backup.config) - 1, 0)
+        return followers * (each + self.reading.messages * message + self.reading.size * byte)
 
     def record(self, server: str) -> DrillRecord:
         """What later runs learn of it. `server`: its version."""

@@ -195,10 +195,10 @@ def conclude(facts: Facts) -> Draft:
         for one in rows
     ]
     summary = done["summary"]
-    messages = text.count(summary["messages"], "message")
+    messages, later = text.count(summary["messages"], "message"), _replication(summary)
     report["evidence"] = [
         f"Read back {messages} from a temporary nats-server {done['server_version']} on the loopback interface.",
-        f"Recovery time {text.duration(summary['rto'])} on this machine, recovery point {_age(summary['rpo'])}.",
+        f"Recovery time {text.duration(summary['rto'])} on this machine{later}, recovery point {_age(summary['rpo'])}.",
         *([f"Repository report: {facts['page']}"] if facts.get("page") else []),
     ]
     report["warnings"] = [*module_warnings(done), *(warning for one in rows for warning in _warnings(one, repository))]
@@ -216,9 +216,18 @@ def conclude(facts: Facts) -> Draft:
     report["outcome"] = "done"
     report["sentence"] = (
         f"{text.count(len(rows), 'backup')} passed the restore drill: {messages}, recovery time "
-        f"{text.duration(summary['rto'])}, recovery point {_age(summary['rpo'])}."
+        f"{text.duration(summary['rto'])}{later}, recovery point {_age(summary['rpo'])}."
     )
+    # An estimate does not fail the drill.
+    if 0 < (limit := float(facts.get("rto") or 0)) < summary["rto"] + summary.get("replication_seconds", 0):
+        report["sentence"] += f" With replication, the recovery would exceed drill_rto ({_age(limit)})."
     return verdict.close(report, broken=broken, unchecked=unchecked)
+
+
+def _replication(summary: DrillSummary) -> str:
+    """What a cluster adds to the recovery time. The drill's server has one replica of each stream."""
+    seconds = summary.get("replication_seconds", 0)
+    return f" plus an estimated {text.duration(max(seconds, 0.1))} for replication" if seconds else ""
 
 
 def _warnings(one: DrilledStream, repository: str) -> Warnings:

@@ -14,6 +14,7 @@ from integration import rounds
 from integration.runbook import Runbooks
 from servers import bulk, oracle
 from servers.ansible import ModuleProcess, run_module
+from servers.binaries import nats_server
 from servers.server import wait_for
 
 pytestmark = pytest.mark.timeout(600)
@@ -109,6 +110,15 @@ def test_a_follower_that_has_stopped_is_not_replicated(make_cluster, tmp_path):
     done = running.wait()
     assert down.name in rounds.warned(done, "replicas_behind")[0]
     assert ("available_at" in done, "replicated_at" in done) == (True, False)
+
+
+def test_a_drill_estimates_the_replication_of_replicated_streams(make_cluster, tmp_path):
+    cluster = make_cluster()
+    backed_up(cluster, tmp_path / "backup", ONE={"num_replicas": 1}, THREE={"num_replicas": 3})
+    options = {"path": str(tmp_path / "backup"), "server_binary": str(nats_server(cluster.version))}
+    done = run_module("jetstream_backup_drill", options)
+    one, three = (rounds.of(done, name)["replication_seconds"] for name in ("ONE", "THREE"))
+    assert one == 0 < three == done["summary"]["replication_seconds"]
 
 
 def test_one_server(server, tmp_path):

@@ -133,6 +133,16 @@ def test_goals(limit: dict[str, Any], outcome: str) -> None:
     assert ("drill_" in report["sentence"]) == (outcome == "failed")
 
 
+@pytest.mark.parametrize(("limit", "exceeded"), [(0, False), (5, True), (8, False)])
+def test_replication_is_named_but_fails_no_drill(limit: float, exceeded: bool) -> None:
+    result = done(stream("A"))
+    result["summary"]["replication_seconds"] = 6.0
+    report = concluded(done=result, rto=limit)
+    assert report["outcome"] == "done"
+    assert "plus an estimated 6.0 s for replication" in report["sentence"]
+    assert ("would exceed drill_rto" in report["sentence"]) == exceeded
+
+
 def test_without_a_drill() -> None:
     assert concluded(done={})["outcome"] == "planned"
     refused = concluded(failure="There is no program.", done={})

@@ -609,6 +609,7 @@ class DrilledStream(t.TypedDict, total=False):
 class DrillSummary(t.TypedDict, total=False):
     messages: int
     rto: float
+    replication_seconds: float
     rpo: float | None
 
 
