@@ -12,17 +12,17 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from bench import aged, replicated, small_messages
+from bench import aged, replicated, small_messages, tenants
 from bench.counting import READS_AND_WRITES, SNAPSHOT_CALLS
 from bench.link import Link
-from bench.measuring import Bench
+from bench.measuring import Bench, measure_module
 from bench.scale import add_history, fill
 from servers import Cluster, Options, Server, oracle
 from servers.ansible import ModuleProcess
 
 RECORDED = Path(__file__).with_name("counts.json")
 PRELUDE = str(Path(__file__).with_name("counting.py"))
-STREAMS, SETS, MESSAGES = 100, 30, 50_000
+STREAMS, SETS, MESSAGES, TENANTS = 100, 30, 50_000, 40
 Counts = dict[str, dict[str, int]]
 
 
@@ -103,6 +103,47 @@ def of_replicated() -> Counts:
     return {"restore with three replicas": {**own, "requests that change streams": requests}}
 
 
+def of_tenants() -> Counts:
+    """Whole runbooks on many accounts. Starts of a module and traffic must not grow faster than the accounts do."""
+    found: Counts = {}
+    with tempfile.TemporaryDirectory() as root:
+        python, starts = Path(root, "python"), Path(root, "starts")
+        python.write_text(f'#!/bin/sh\necho >> {starts}\nexec {sys.executable} "$@"\n')
+        python.chmod(0o700)
+
+        def count(server: Server, verb: str, **variables: Any) -> None:
+            starts.write_text("")
+            before = server.monitor("/varz")
+            tenants.runbook(Bench(server, Path(root)), verb, ansible_python_interpreter=str(python), **variables)
+            after = server.monitor("/varz")
+            found[f"playbook {verb}, {TENANTS} accounts"] = {
+                "starts of a module": len(starts.read_text()),
+                "connections": after["total_connections"] - before["total_connections"],
+                "KiB transferred": sum(after[name] - before[name] for name in ("in_bytes", "out_bytes")) // 1024,
+            }
+
+        with Server(tenants.options(TENANTS)) as server:
+            tenants.fill(server)
+            count(server, "backup", backup_keep={"last": 1})
+            for verb in ("assess", "verify", "history"):
+                count(server, verb)
+        with Server(tenants.options(TENANTS)) as empty:
+            count(empty, "cluster_loss", cluster_loss_confirm=empty.name)
+    return found
+
+
+def of_start() -> Counts:
+    """The collection's files that the simplest backup and restore load."""
+    found: Counts = {}
+    with Server() as server, tempfile.TemporaryDirectory() as root:
+        asyncio.run(fill(server, "app", 1))
+        for module, user, more in (("stream_backup", "app", {"stream": "S00000"}), ("stream_restore", "other", {})):
+            log, options = Path(root, "log"), {**server.connection(user), "path": f"{root}/backup", **more}
+            measure_module(module, options, log, PYTHONPROFILEIMPORTTIME="1")
+            found[f"start of {module}"] = {"files loaded": log.read_text().count(" ansible_collections.natsops.")}
+    return found
+
+
 def grown(before: Counts, now: Counts) -> list[str]:
     """A line for each operation without recorded counts, and for each count that has grown too much."""
     unknown = [
@@ -130,7 +171,7 @@ def _allowed(name: str, recorded: int) -> float:
 
 def main() -> str | None:
     """Entry point."""
-    now = {**counted(), **of_small_messages(), **of_replicated()}
+    now = {**counted(), **of_small_messages(), **of_replicated(), **of_tenants(), **of_start()}
     for title, counts in now.items():
         print(f"{title}: {', '.join(f'{value:,} {name}' for name, value in sorted(counts.items()))}")
     if "--record" in sys.argv:

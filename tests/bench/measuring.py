@@ -106,11 +106,13 @@ def together(*parts: Figure) -> Figure:
     return Figure(sum(one.wall for one in parts), sum(one.cpu for one in parts), max(one.memory for one in parts))
 
 
-def measure_module(name: str, options: dict[str, Any], log: Path) -> Figure:
+def measure_module(name: str, options: dict[str, Any], log: Path, **variables: str) -> Figure:
     """Run `jetstream_<name>` as a process. `log` gets its result."""
     given = log.with_suffix(".options")
     given.write_text(json.dumps({"ANSIBLE_MODULE_ARGS": options}))
-    return measure([sys.executable, str(CHECKOUT / f"plugins/modules/jetstream_{name}.py"), str(given)], log)
+    return measure(
+        [sys.executable, str(CHECKOUT / f"plugins/modules/jetstream_{name}.py"), str(given)], log, **variables
+    )
 
 
 class Bench:

@@ -52,7 +52,7 @@ def fill(server: Server, *, create: bool = True) -> None:
     asyncio.run(every())
 
 
-def runbook(bench: Bench, verb: str, env: dict[str, str] | None = None, **variables: Any) -> Figure:
+def runbook(bench: Bench, verb: str, **variables: Any) -> Figure:
     """The figures of `ansible-playbook natsops.jetstream.<verb>`. Its memory is that of its largest process."""
     server, inventory = bench.endpoint, bench.directory / "inventory.json"
     given = {
@@ -66,7 +66,7 @@ def runbook(bench: Bench, verb: str, env: dict[str, str] | None = None, **variab
     }
     inventory.write_text(json.dumps({"all": {"hosts": {"localhost": {}}, "vars": given}}))
     command = [sys.executable, "-m", "ansible", "playbook", "-i", str(inventory), f"{COLLECTION}.{verb}"]
-    return measure(command, bench.directory / "output", NATS_URL=bench.url, **(env or {}))
+    return measure(command, bench.directory / "output", NATS_URL=bench.url)
 
 
 def cli_loop(bench: Bench) -> Figure:

@@ -71,7 +71,7 @@ argument_specs:
         description:
           - >-
             Number of streams per account to transfer in parallel. At 4 or more, very small streams are transferred in
-            addition to this number.
+            addition to this number, and four accounts are backed up at once.
         type: int
         default: 4
       backup_mode:

@@ -138,7 +138,7 @@ controller_templates:
             - full
         - question_name: Parallel
           question_description: Number of streams per account to transfer in parallel. At 4 or more, very small streams are transferred
-            in addition to this number. Defaults to the inventory value, or else 4.
+            in addition to this number, and four accounts are backed up at once. Defaults to the inventory value, or else 4.
           variable: backup_parallel
           required: false
           type: integer
