@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 
 from ..._base.accelerators import missed
 from ..codec.crc32c import crc32c, masked
-from ..codec.s2 import COMPRESSED, Decode, Frame, decode_frame, raw_length
+from ..codec.s2 import COMPRESSED, Frame, decode_frame, raw_length
 
 #: Bytes of messages from which loading the cached kernels saves time, and from which compiling them does.
 WORTH_LOADING, WORTH_COMPILING = 4 * 1024 * 1024, 64 * 1024 * 1024
@@ -62,6 +62,7 @@ _attempts: dict[bool, Engine | None] = {}
 # The sizes of the passes that found no cached kernels.
 _uncompiled: list[int] = []
 _urgent: list[bool] = []
+_sparsely = [0]
 
 
 def accelerated(*, may_compile: bool = True) -> Engine | None:
@@ -103,13 +104,7 @@ def without_compiling() -> Iterator[None]:
         _urgent.pop()
 
 
-def sparse_decoder() -> Decode:
-    """For a pass that decodes only some frames. It loads the kernels once that pays, but never compiles them."""
-    size = 0
-
-    def decode(frame: Frame) -> bytes:
-        nonlocal size
-        size += frame.raw_length if frame.kind == COMPRESSED else 0
-        return cached(size).decode(frame)
-
-    return decode
+def decode_sparsely(frame: Frame) -> bytes:
+    """For passes that decode only some frames. It loads the kernels once that pays for the run, but never compiles."""
+    _sparsely[0] += frame.raw_length if frame.kind == COMPRESSED else 0
+    return cached(_sparsely[0]).decode(frame)

@@ -25,7 +25,7 @@ from ..errors import FormatError
 from ..report import WARNING, Problem, SnapshotReport
 from ..v1.reader import MemberOrder, TarWalker
 from ..v2.reader import MAGIC, Entry, EntryOrder, EntryParser, read_numbers, subject_text
-from .engine import choose, sparse_decoder
+from .engine import choose, decode_sparsely
 
 Sink = Optional[Callable[[bytes], None]]
 _BOUND = 1024 * 1024
@@ -97,7 +97,7 @@ class QuickCheck:
         self.size = 0
         self.bounds = (array("Q", (0,)), array("Q", (0,)))
         self._whole = whole
-        self._decode, self._index = _once(decode or sparse_decoder()), index
+        self._decode, self._index = _once(decode or decode_sparsely), index
         self._digest = _Digest() if hashed else None
         self._crc = 0 if crc32c.FAST else None
         self._frames = FrameParser()

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ..._base.files import DATA, open_file
-from ..check.engine import sparse_decoder
+from ..check.engine import decode_sparsely
 from ..codec.s2 import Frame, FrameParser, decode_frame, frames_of, stored_frames
 from ..v1.reader import TarWalker
 from ..v2.reader import CONSUMER_PREFIX, EntryOrder, EntryParser, subject_text
@@ -38,7 +38,7 @@ class Blocks:
     """Reads the blocks of a file, and remembers where each one is."""
 
     def __init__(self, path: str) -> None:
-        self._path, self.decode = path, sparse_decoder()
+        self._path, self.decode = path, decode_sparsely
         self._starts = [0]
         self._places: list[tuple[int, int]] = []
 

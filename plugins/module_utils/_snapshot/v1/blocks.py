@@ -11,7 +11,7 @@ from array import array
 
 from ..._base.times import format_ns
 from ..batch import MAX_BYTES, MAX_ROWS, Batch, scanned
-from ..check.engine import Engine, choose, sparse_decoder
+from ..check.engine import Engine, choose, decode_sparsely
 from ..codec.frame_writer import Source
 from ..codec.kernels import COLUMNS, END, HASH_SIZE, IS_MESSAGE, MAX_RECORD, MIN_RECORD, START
 from ..codec.s2 import FrameParser, Stop, frames_of
@@ -165,7 +165,7 @@ def block_size(name: str, size: int) -> int:
 
 def files_size(path: Data) -> int:
     """Return the size in bytes of all files in a V1 snapshot. Raises FormatError and OSError."""
-    walker, size, decode = TarWalker(lambda _name, _size: 0), 0, sparse_decoder()
+    walker, size, decode = TarWalker(lambda _name, _size: 0), 0, decode_sparsely
     for frame in frames_of(path):
         members = walker.feed(frame.raw_length, lambda frame=frame: decode(frame))  # type: ignore[misc]
         size += sum(member.size for member in members)
