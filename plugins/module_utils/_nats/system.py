@@ -157,18 +157,30 @@ class System:
         """Return a light sample: servers, meta group and routes. Raises NotSystemAccountError if nobody answers."""
         return await self.connection.repeated(self._probe, whole=True)
 
+    async def _is_alone(self) -> bool:
+        """Whether the connected server has no link to another one. Then no further response is worth waiting for."""
+        info, quiet = self.connection.info, self._patience.seconds
+        if info.get("cluster"):
+            return False
+        own = str(info.get("server_id"))
+        varz = await self.gather("VARZ", enough=lambda got: own in got.heads, quiet=quiet, limit=quiet)
+        return [varz.data.get(own, {}).get(links) for links in ("leafnodes", "routes")] == [0, 0]
+
     async def _probe(self, others: frozenset[str] = frozenset()) -> Sample:
         """`others`: ids of servers to wait for, although the meta group may not count them."""
         started, quiet = time.time(), self._patience.seconds
-        raftz = await self.gather(
-            "RAFTZ", enough=lambda got: all_members(got) and others <= got.heads.keys(), quiet=quiet, limit=4 * quiet
-        )
+        alone = not others and await self._is_alone()
+
+        def all_answered(collector: Collector) -> bool:
+            return bool(collector.heads) if alone else all_members(collector) and others <= collector.heads.keys()
+
+        raftz = await self.gather("RAFTZ", enough=all_answered, quiet=quiet, limit=4 * quiet)
         seen = frozenset(raftz.heads)
 
         def all_seen(collector: Collector) -> bool:
             return bool(seen) and seen <= collector.heads.keys()
 
-        ask = functools.partial(self.gather, enough=all_seen, quiet=quiet, limit=4 * quiet, grace=GRACE)
+        ask = functools.partial(self.gather, enough=all_seen, quiet=quiet, limit=4 * quiet, grace=0 if alone else GRACE)
         varz, healthz, routez = await asyncio.gather(ask("VARZ"), ask("HEALTHZ"), ask("ROUTEZ"))
         health = checked_health(healthz.data)
         if len(health) < len(healthz.data):
