@@ -29,7 +29,7 @@ def small_rows(bench: Bench, count: int, only: set[str]) -> Iterator[Row]:
             lambda: bench.least("small", "backup", bench.path("least")),
         )
         whole = bench.play("account_backup", path=bench.path("play"))
-        yield Row(f"{title}, first backup", "wall ≥ 2.5", cli, engine, whole, floor)
+        yield Row(f"{title}, first backup", "wall ≥ 2", cli, engine, whole, floor)
     kept = str(bench.directory / "kept-account")
     bench.engine("backup", kept)
     if "again" in only:
@@ -42,7 +42,7 @@ def small_rows(bench: Bench, count: int, only: set[str]) -> Iterator[Row]:
         )
         whole = bench.play("account_backup", path=kept)
         yield Row(
-            f"{title}, nothing changed", f"wall ≥ {10 if SMALL_STREAMS >= 4000 else 6}", cli, engine, whole, floor
+            f"{title}, nothing changed", f"wall ≥ {10 if SMALL_STREAMS >= 4000 else 5}", cli, engine, whole, floor
         )
     if "single" in only:
         yield account_restore(bench, names, kept, f"{title}, restore, single server", "wall ≥ 1.5", count)

@@ -43,12 +43,12 @@ def reads_and_writes(whose: str) -> int:
 
 
 def without_counts(load: Callable[..., Any]) -> Callable[..., Any]:
-    def outermost(*args: Any) -> Any:
+    def outermost(*args: Any, **more: Any) -> Any:
         if getattr(importing, "now", False):
-            return load(*args)
+            return load(*args, **more)
         importing.now, before = True, reads_and_writes("thread-self")
         try:
-            return load(*args)
+            return load(*args, **more)
         finally:
             importing.now = False
             of_import = reads_and_writes("thread-self") - before

@@ -3,8 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The engine without Ansible, as a process to be measured: what the modules do between their start and their result.
 
-usage: engine.py {backup,restore} URL PATH [STREAM]      (without a stream: the account)
-       engine.py increment URL PATH STREAM               (only the new messages)
+usage: engine.py increment URL PATH STREAM               (only the new messages)
        engine.py {full_set,incremental_set} URL PATH     (a set of the account)
        engine.py {grow,restore_chain} URL PATH STREAM    (100 increments; the restore of them)
        engine.py drill BINARY PATH
@@ -28,20 +27,11 @@ if TYPE_CHECKING:
 
 
 async def backup(session: Session, path: str, stream: str) -> None:
-    """What the backup modules do; they load no more than this either."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account import (
-        AccountBackup,
-        AccountOptions,
-    )
+    """What jetstream_stream_backup does."""
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.options import BackupOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
 
-    if stream:
-        print((await backup_stream(session, stream, path, BackupOptions(), check=False)).status)
-        return
-    results, _warnings = await AccountBackup(session, path, AccountOptions(), check=False).run()
-    assert all(result.failure is None for result in results), [r.reason for r in results if r.failure]
-    print(len(results), {result.status for result in results})
+    print((await backup_stream(session, stream, path, BackupOptions(), check=False)).status)
 
 
 async def increment(session: Session, path: str, stream: str) -> None:
@@ -102,25 +92,6 @@ def merge(path: str, target: str) -> None:
     print(merge(Wanted(path), target).state["messages"])
 
 
-async def restore(session: Session, path: str, stream: str) -> None:
-    """What the restore modules do."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.account import (
-        AccountRestore,
-        AccountRestoreOptions,
-    )
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import RestoreOptions
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
-
-    if stream:
-        done = await restore_stream(session, inspect(path, defer_digest=True), RestoreOptions())
-        print(done.status)
-        return
-    results = await AccountRestore(session, path, AccountRestoreOptions(), check=False).run()
-    assert all(result.failure is None for result in results), [r.reason for r in results if r.failure]
-    print(len(results), {result.status for result in results})
-
-
 async def drill(binary: str, path: str) -> None:
     """Restore a backup into a private server and read it back."""
     from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.reader import BackupReader, Query
@@ -141,8 +112,7 @@ async def run(verb: str, url: str, path: str, stream: str) -> None:
         if verb.endswith("_set"):
             await back_up_set(session, path, verb.partition("_")[0])
             return
-        verbs = {"backup": backup, "restore": restore, "increment": increment, "grow": grow}
-        await {**verbs, "restore_chain": restore_chain}[verb](session, path, stream)
+        await {"increment": increment, "grow": grow, "restore_chain": restore_chain}[verb](session, path, stream)
 
 
 def verify(path: str, engine: str) -> None:

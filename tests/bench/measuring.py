@@ -131,8 +131,15 @@ class Bench:
         return measure(["sh", "-c", '"$@" && sync', "sh", *command] if writes else command, self._log)
 
     def engine(self, *words: str) -> Figure:
-        """The engine's figures."""
+        """The figures of a backup or restore module, for a path and perhaps a stream. engine.py has other verbs."""
         verb, *rest = words
+        if verb in ("backup", "restore"):
+            options = {
+                **self.endpoint.connection("app"),
+                "servers": [self.url],
+                **dict(zip(("path", "stream"), rest, strict=False)),
+            }
+            return measure_module(f"{'stream' if 'stream' in options else 'account'}_{verb}", options, self._log)
         login = json.dumps(self.endpoint.connection("app"))
         return measure([sys.executable, str(ENGINE), verb, self.url, *rest], self._log, BENCH_LOGIN=login)
 

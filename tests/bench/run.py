@@ -51,14 +51,14 @@ def main_rows(bench: Bench, count: int, only: set[str]) -> Iterator[Row]:
     kept = bench.path("kept")
     bench.engine("backup", kept, "BIG")
     if "backup" in only:
-        yield Row(f"{title}, backup", "wall ≥ 1.15", *_backups(bench, count), None)
+        yield Row(f"{title}, backup", "wall ≥ 0.95", *_backups(bench, count), None)
     if "tls" in only:
         yield Row(f"{title}, backup, TLS and a credentials file", "", *_backups(bench, count), None)
     if "far" in only:
         with _far(bench) as far:
             yield Row(f"{title}, backup, 50 ms round trip", "wall ≥ 2", *_backups(far, count), None)
     if "restore" in only:
-        yield Row(f"{title}, restore", "wall ≥ 1.05", *_restores(bench, count, kept), None)
+        yield Row(f"{title}, restore", "wall ≥ 1.25", *_restores(bench, count, kept), None)
     if "tls" in only:
         yield Row(f"{title}, restore, TLS and a credentials file", "", *_restores(bench, count, kept), None)
 

@@ -283,3 +283,15 @@ def test_reading_many_accounts_needs_few_file_descriptors(server, tmp_path):
     found = run_module("jetstream_backup_info", options, preexec=limit)
     assert found.get("valid"), found.get("msg")
     assert len(found["backups"]) == 150
+
+
+def test_a_directory_named_after_an_id_is_found_among_hundreds(tmp_path):
+    with Server(Options(auth="jwt")) as server:
+        account_id = server.setup.account_keys["APP"].public
+        oracle.ask(server, "STREAM.CREATE.ONE", {"name": "ONE"})
+        options = {**server.connection(), "sets": True}
+        assert run_module("jetstream_account_backup", {**options, "path": str(tmp_path / account_id)})["changed"]
+        for number in range(250):
+            (tmp_path / f"A0{number}").mkdir()
+        again = run_module("jetstream_account_backup", {**options, "path": str(tmp_path / "APP")})
+    assert (again["path"], again["changed"]) == (str(tmp_path / account_id), False)
