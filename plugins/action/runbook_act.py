@@ -61,9 +61,9 @@ class ActionModule(HostsAction):
         args = self._task.args
         own = {**own, "check_mode": bool(self._task.check_mode), "credentials_dir": args.get("credentials_dir") or ""}
         own["all_accounts"] = plain(args.get("all_accounts") or [], VERBATIM)
-        earlier = plain(taken_back({"parts": args.get("earlier") or []})["parts"])
-        facts = t.cast("BaseFacts", {**plain(args["facts"]), "decision": decision})
-        done = engine.run_part(args["part"], own, ask, facts, earlier)
+        known = plain(taken_back({"facts": args["facts"], "earlier": args.get("earlier") or []}))
+        facts = t.cast("BaseFacts", {**known["facts"], "decision": decision})
+        done = engine.run_part(args["part"], own, ask, facts, known["earlier"])
         results = list(results_in(list(done.values())))
         return {
             **set_aside({"done": done}),

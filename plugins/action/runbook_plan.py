@@ -15,6 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.arguments 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.fold import fold
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import details
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import BULKY_FACTS, set_aside
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.play_hosts import inventory_refusal
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.relative_paths import PLAYBOOKS
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
@@ -106,6 +107,7 @@ class ActionModule(HostsAction):
             result["warnings"] = [*result.get("warnings", ()), *fold(result["login_warnings"])]
         # With -v, Ansible would print everything that was seen.
         result.update(plan, changed=False, started_at=started, run=uuid.uuid4().hex, _ansible_verbose_override=True)
+        result["facts"] = set_aside(dict(plan["facts"]), BULKY_FACTS)
         return result
 
     def _extra(self, verb: str, task_vars: Json) -> Extra:

@@ -121,8 +121,9 @@ class ActionModule(RunbookAction):
     def _conclude(self, plan: Json, own: ClusterVariables, task_vars: Json) -> tuple[Report, Json, dict[str, str]]:
         """The report, the facts for a workflow, and the files to write beside the report."""
         args, verb = self._task.args, own["verb"]
+        facts = taken_back({"facts": plan["facts"]})["facts"]
         known: engine.Run = {
-            "facts": plain(plan["facts"]),
+            "facts": plain(facts),
             "decision": plain(plan["decision"]),
             "problems": plain(plan.get("problems") or []),
             "started_at": plain(plan["started_at"]),
@@ -132,7 +133,7 @@ class ActionModule(RunbookAction):
         }
         try:
             report, stats = engine.finish(verb, own, self.asking(task_vars), known)
-            return report, stats, engine.files_to_keep(verb, plan["facts"], plan["decision"])
+            return report, stats, engine.files_to_keep(verb, facts, plan["decision"])
         except Exception as exc:  # the boundary: without a report, nobody would be notified
             Display().vvv(traceback.format_exc())
             return engine.unfinished(verb, known, exc), dict(engine.runbook_of(verb).stats), {}

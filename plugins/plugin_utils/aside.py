@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a runbook keeps aside for its report: the long lists of a task that fails."""
+"""What a runbook keeps aside for its later tasks: long lists, which Ansible would print, and copy for each task."""
 
 from __future__ import annotations
 
@@ -19,14 +19,17 @@ _KEY = "kept_for_report"
 #: Bytes of JSON of a value that is printed.
 _PRINTED = 4096
 _OF_ANSIBLE = ("deprecations", "diff", "invocation", "warnings")
+#: Facts of a plan that grow with the streams, and that no task of a role reads.
+BULKY_FACTS = ("backups", "called", "cluster", "histories", "infos", "live", "overview", "picture", "previews")
 
 
-def set_aside(result: Json) -> Json:
-    """The result without its large values, which Ansible would print. If they cannot be kept, the whole result."""
+def set_aside(result: Json, only: t.Container[str] | None = None) -> Json:
+    """The result without its large values, or `only` without those. If they cannot be kept, the whole result."""
+    wanted = (key for key in result if key not in _OF_ANSIBLE and (only is None or key in only))
     large = {
-        key: value
-        for key, value in result.items()
-        if isinstance(value, (list, dict)) and key not in _OF_ANSIBLE and len(json.dumps(value, default=str)) > _PRINTED
+        key: result[key]
+        for key in wanted
+        if isinstance(result[key], (list, dict)) and len(json.dumps(result[key], default=str)) > _PRINTED
     }
     if not large:
         return result

@@ -17,6 +17,7 @@ from pathlib import Path
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.result import picture_values
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import BULKY_FACTS
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import modules, results, variables
 
@@ -184,6 +185,7 @@ def test_tasks_of_a_role_use_only_keys_of_its_types(verb: str) -> None:
     text = "".join(path.read_text(encoding="utf-8") for path in tasks.glob("*.yml"))
     read = re.findall(r"__common_plan\.(facts|decision)\.(\w+)", text)
     assert [(part, key) for part, key in read if key not in known[part]] == []
+    assert [key for part, key in read if part == "facts" and key in BULKY_FACTS] == []
 
     (task,) = [one for one in yaml.safe_load((tasks / "main.yml").read_text(encoding="utf-8")) if "vars" in one]
     registered = set(task["vars"].get("common_done") or ())
