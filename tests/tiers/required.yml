@@ -10,6 +10,7 @@ quick:
   - integration/modules/test_check_mode_refusals.py::test_cluster_that_lost_a_server
   - integration/cluster/test_jetstream_peer_remove.py::test_a_removal_without_quorum_is_refused_and_the_dead_return_unharmed
   - integration/runbooks/test_playbooks.py::test_one_path_is_enough
+  - integration/modules/test_batches.py::test_each_result_is_that_of_a_single_run
   # Data stored by earlier releases.
   - integration/releases/test_stored.py::test_sets[v2-0.1.0]
   - integration/releases/test_stored.py::test_sets[v2-1.0.0]
@@ -107,6 +108,7 @@ quick:
   - integration/restore/test_deferred_digest.py::test_a_live_stream_is_not_touched[merge-purge]
 
 ci:
+  - integration/modules/test_batches.py
   - integration/backup/test_returned_messages.py::test_a_merge_between_two_purges[unlogged]
   - integration/tail/test_tracked_deletions.py::test_a_busy_bucket[single-3]
   - integration/tail/test_tracked_deletions.py::test_an_audit_finds_what_the_counts_hide[single-backups]

@@ -17,6 +17,7 @@ import gc
 import multiprocessing
 import os
 import resource
+import select
 import signal
 import sys
 import threading
@@ -124,6 +125,9 @@ class _Pool:
         while self._waiting and len(self._busy) < WORKERS and not self._signal:
             if self._busy and (self._jobs.alone[self._waiting[0]] or self._jobs.alone[self._busy[0].call]):
                 return
+            if _is_abandoned():
+                self._signal = signal.SIGHUP
+                return
             self._idle = [one for one in self._idle if one.process.is_alive()]
             try:
                 worker = self._idle.pop() if self._idle else _Worker(self._jobs.run)
@@ -152,6 +156,13 @@ class _Pool:
             self._jobs.on_result(len(self._results))
         if self._queue and self._queue[:1] != first:
             self._queue[0].send(_TURN)
+
+
+def _is_abandoned() -> bool:
+    """Whether nobody reads the result any more. Over SSH, a module gets no signal when its run is cancelled."""
+    watch = select.poll()
+    watch.register(1, select.POLLERR | select.POLLHUP)
+    return any(events & (select.POLLERR | select.POLLHUP) for _descriptor, events in watch.poll(0))
 
 
 def _interrupted(number: int) -> Json:

@@ -11,6 +11,8 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.batch import WORKERS
+
 from .report import Json
 from .shared.facts import BaseDecision, BaseFacts
 from .shared.modules import ACCOUNT_BACKUP, ACCOUNTS, BACKUP_COPY, BACKUP_PRUNE, Ask, Call, Module, R, each, has_failed
@@ -29,8 +31,6 @@ _OF_BOTH = ("critical_warnings", "accept_warnings", "shard_hosts")
 #: Keys of an entry in backup_copies: for all that is written there, and only for backup sets.
 _OF_PLACES = ("recipients", "metadata_recipients", "lock_days", "lock_mode")
 _OF_SETS = ("show_names", "take_over")
-#: The default of backup_parallel. Who asks for less wants to spare the servers.
-_USUAL = 4
 
 
 class CopyPlace(t.TypedDict, total=False):
@@ -121,7 +121,8 @@ def back_up(ask: Ask, own: Variables, facts: Planned, _earlier: Registered) -> R
             "shard_host": own["shard_host"] if own["shard_hosts"] else None,
             "force": entries.get(place, {}).get("resend"),
         }
-        return Call(account, options, login(account), alone=own["parallel"] < _USUAL)
+        # A lower backup_parallel is meant to spare the servers.
+        return Call(account, options, login(account), alone=own["parallel"] < WORKERS)
 
     backed = _for_each(ask, ACCOUNT_BACKUP, decision["into"], call)
     # A run for some accounts must not report the others as uncovered.

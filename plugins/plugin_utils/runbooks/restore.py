@@ -11,7 +11,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.account_directories import Directories
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, Note, details
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_account_id
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_account_id
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.accounts import AccountIndex
@@ -24,7 +24,7 @@ from .shared.accounts import directories, directory_ids, layout
 from .shared.facts import RestoreRun, Source
 from .shared.modules import INFO, Ask, Call, each, has_failed, ran
 from .shared.open_losses import Comparison
-from .shared.repository import account_names, listed_name, sets_for_names, stored_backups
+from .shared.repository import account_names, account_path, listed_name, sets_for_names, stored_backups
 from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, Row, SourceBackup
 from .shared.results import Backups, Finding
 from .shared.runbook import Runbook
@@ -124,8 +124,7 @@ def _add_earlier_losses(ask: Ask, own: Variables, facts: Facts, sources: t.Itera
     facts.update({"earlier_losses": [], "unsearched": [], "unproven": {}, "unloadable": [], "left_out": []})
     sources, login = list(sources), logins(own)
     wanted = [
-        Comparison(one["into"], f"{own['repository']}/{account_directory_name(one['account'])}", login(one["into"]))
-        for one in sources
+        Comparison(one["into"], account_path(own["repository"], one["account"]), login(one["into"])) for one in sources
     ]
     pictures = compare(wanted)
     # Only the system account sees a stream that its server cannot load.

@@ -182,6 +182,26 @@ def test_no_worker_outlives_a_killed_module(stuck):
     wait_for(lambda: not any(map(is_running, pids)), 30, "the end of the workers")
 
 
+def test_no_further_account_starts_once_nobody_reads_the_result(server, tmp_path):
+    """That is all that a module notices if its SSH connection is closed."""
+    fill(server)
+    with Proxy(server.port) as proxy:
+        proxy.stall()
+        options = {name: backup(server, tmp_path, name) for name in NAMES}
+        options["T0"] |= {"servers": [proxy.url], "connect_timeout": 100}
+        calls = [{"account": name, "alone": True, "options": own} for name, own in options.items()]
+        # With `preexec`, the test holds the only reading end of the pipe.
+        module = ModuleProcess(
+            "jetstream_account_backup", {"calls": calls}, env={"NATSOPS_BATCH": "1"}, preexec=os.getpid
+        )
+        wait_for(lambda: proxy.connections, 60, "the first account")
+        module.process.stdout.close()
+        proxy.resume()
+        module.process.wait(60)
+        module.process.stderr.close()
+    assert backed_up(tmp_path) == ["T0"]
+
+
 def restore_periods(servers, work):
     """When the servers ran each restore during `work`, by their own advisories."""
 
@@ -255,16 +275,17 @@ def test_a_shared_look_at_the_server_hides_no_unloadable_stream(server, tmp_path
 
     if not during:
         damage()
-    with Proxy(server.port) as proxy:
-        options = {name: restore(server, tmp_path, name) for name in NAMES[:2]}
-        options["T1"] |= {"servers": [proxy.url], "connect_timeout": 100}
+    # A restore to another server keeps the worker busy between the two.
+    with Server(OPTIONS) as other, Proxy(other.port) as proxy:
         proxy.stall()
-        module = start("account_restore", options, alone=True, progress_file=str(tmp_path / "progress"))
-        wait_for_progress(tmp_path, "1 of 2 accounts")
+        between = restore(other, tmp_path, "T0") | {"servers": [proxy.url], "connect_timeout": 100, "system": None}
+        options = {"T0": restore(server, tmp_path, "T0"), "between": between, "T1": restore(server, tmp_path, "T1")}
+        module = start("account_restore", options, alone=True)
+        wait_for(lambda: proxy.connections, 60, "the second call")
         if during:
             damage()
         proxy.resume()
-        results = dict(zip(NAMES, module.wait()["results"], strict=False))
+        results = dict(zip(options, module.wait()["results"], strict=True))
     single = run_module("jetstream_account_restore", restore(server, tmp_path, "T1"))
     assert errors(results) == {"T1": "stream_unloadable"}
     assert results["T1"]["unloadable_streams"] == single["unloadable_streams"] != []

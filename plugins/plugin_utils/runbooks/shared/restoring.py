@@ -16,7 +16,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base import tex
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import Detail, details
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import (
-    account_directory_name,
     account_of,
     is_account_id,
 )
@@ -38,7 +37,7 @@ from ..report import (
 from . import files, given_up, verdict
 from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
 from .modules import ACCOUNT_RESTORE, BACKUP_INFO, STREAM_RESTORE, Ask, Call, checked, each, has_failed
-from .repository import damaged_newer_sets, store_login, store_options
+from .repository import account_path, damaged_newer_sets, store_login, store_options
 from .results import Backup, Backups, BackupSet, Merge, Moment, Restore, RestoredStream
 from .variables import ClusterVariables, logins
 
@@ -388,7 +387,7 @@ def _finished(one: BackupSet) -> int:
 
 def _stored(ask: Ask, chosen: t.Mapping[str, RestoreVariables]) -> dict[str, Backups]:
     """The backups of each account in its chosen set. A directory that jetstream_salvage wrote has them without sets."""
-    paths = {account: f"{own['repository']}/{account_directory_name(account)}" for account, own in chosen.items()}
+    paths = {account: account_path(own["repository"], account) for account, own in chosen.items()}
 
     def call(account: str, own: RestoreVariables) -> Call:
         which = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
