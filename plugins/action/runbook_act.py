@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.inventory_hosts import HostsAction
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, plain
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import credentials_dir
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.facts import BaseDecision, BaseFacts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.facts import BaseDecision
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.modules import Ask, results_in
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 
@@ -62,7 +62,7 @@ class ActionModule(HostsAction):
         own = {**own, "check_mode": bool(self._task.check_mode), "credentials_dir": args.get("credentials_dir") or ""}
         own["all_accounts"] = plain(args.get("all_accounts") or [], VERBATIM)
         known = plain(taken_back({"facts": args["facts"], "earlier": args.get("earlier") or []}))
-        facts = t.cast("BaseFacts", {**known["facts"], "decision": decision})
+        facts: t.Any = {**known["facts"], "decision": decision}
         done = engine.run_part(args["part"], own, ask, facts, known["earlier"])
         results = list(results_in(list(done.values())))
         return {

@@ -10,7 +10,6 @@ quick:
   - integration/modules/test_check_mode_refusals.py::test_cluster_that_lost_a_server
   - integration/cluster/test_jetstream_peer_remove.py::test_a_removal_without_quorum_is_refused_and_the_dead_return_unharmed
   - integration/runbooks/test_playbooks.py::test_one_path_is_enough
-  - integration/modules/test_batches.py::test_each_result_is_that_of_a_single_run
   # Data stored by earlier releases.
   - integration/releases/test_stored.py::test_sets[v2-0.1.0]
   - integration/releases/test_stored.py::test_sets[v2-1.0.0]

@@ -22,12 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.proxies im
     python_proxy,
     through,
 )
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import (
-    backup,
-    backup_parts,
-    hooks,
-    notifications,
-)
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import backup, hooks, notifications
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
 from . import needs
@@ -120,7 +115,8 @@ class Plan:
                 self._add_job(runbook, has_server=has_server)
         # Only a run knows the accounts of a credentials directory.
         accounts = [] if self._credentials_dir else self.jobs["backup"]["accounts"]
-        backup.check_variables(t.cast("backup_parts.Variables", {**self.jobs["backup"], "accounts": accounts}))
+        of_backups: t.Any = {**self.jobs["backup"], "accounts": accounts}
+        backup.check_variables(of_backups)
         self.notices += pitfalls(self.jobs)
         # Such a hook may mount the repository or fetch credentials, and check mode does not run it.
         self._has_hooks = False
