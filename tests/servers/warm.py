@@ -190,9 +190,9 @@ def _can_import(name: str) -> bool:
         return False
     del sys.modules[f"{MODULES}.{name}"]
     importlib.import_module("ansible_collections.natsops.jetstream.plugins.module_utils._nats.library")
-    importlib.import_module(
-        "ansible_collections.natsops.jetstream.plugins.module_utils._ansible.tuning"
-    ).load_deferred()
+    # An earlier release has no lazy imports.
+    tuning = sys.modules.get("ansible_collections.natsops.jetstream.plugins.module_utils._ansible.tuning")
+    getattr(tuning, "load_deferred", lambda: None)()
     _imported.add(name)
     # The children would spend most of their time on these objects: looking at them, and so copying their memory.
     gc.collect()
