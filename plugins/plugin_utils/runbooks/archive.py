@@ -10,13 +10,13 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Step, module_warnings, result_entry, sentence_of
 from .shared.facts import BaseDecision, BaseFacts, Output
 from .shared.modules import Ask, has_failed, ran
-from .shared.repository import account_names, full_backups
+from .shared.repository import account_names, account_path, full_backups
 from .shared.results import Archive
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables
@@ -69,7 +69,7 @@ def decide(facts: Facts) -> Decision:
     account = facts["account"] or accounts[0]
     span = f"for {text.duration(float(facts['duration']))}" if float(facts["duration"]) else "until stopped"
     pace = text.duration(float(facts["interval"]))
-    effect = f"{facts['repository']}/{account_directory_name(account)}, every {pace}, {span}"
+    effect = f"{account_path(facts['repository'], account)}, every {pace}, {span}"
     plan: list[Step] = [{"step": "follow", "object": account, "reason": "", "effect": effect}]
     return {"plan": plan, "confirmed": True, "account": account}
 
@@ -78,7 +78,7 @@ def outputs(own: Variables, decision: Decision) -> list[Output]:
     """The directory of the account. The first interval tests an object store, with the login of its entry."""
     if is_address(own["repository"]):
         return []
-    return [Output(f"{own['repository']}/{account_directory_name(decision['account'])}", "repository")]
+    return [Output(account_path(own["repository"], decision["account"]), "repository")]
 
 
 def conclude(facts: Facts) -> Draft:

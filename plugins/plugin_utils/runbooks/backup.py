@@ -39,7 +39,7 @@ from .report import (
 from .shared import comparison, coverage, open_losses, strays, verdict
 from .shared.accounts import add_logins, of_cluster
 from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, ran
-from .shared.repository import account_names, full_backups, listed_name, sets_for_names, unreadable
+from .shared.repository import account_names, account_path, full_backups, listed_name, sets_for_names, unreadable
 from .shared.results import (
     AccountBackup,
     Accounts,
@@ -269,7 +269,7 @@ def decide(facts: Facts) -> Decision:
             "step": "back up",
             "object": one,
             "reason": "",
-            "effect": f"{repository}/{account_directory_name(one)}, retention: {kept[one]}",
+            "effect": f"{account_path(repository, one)}, retention: {kept[one]}",
         }
         for one in facts.get("streams", accounts)
     ]

@@ -10,7 +10,6 @@ import functools
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry
@@ -37,7 +36,7 @@ from .shared.modules import (
     refusal_words,
     status_of,
 )
-from .shared.repository import newest_backups, source_options, store_options, stored_backups
+from .shared.repository import account_path, newest_backups, source_options, store_options, stored_backups
 from .shared.results import Finding, Picture, Removal, Rescue, StreamBackup
 from .shared.runbook import Runbook
 from .shared.statefulset import HOLD, WIPE, StatefulSet
@@ -576,9 +575,7 @@ def _report_sourcing(picture: Picture, report: Draft) -> None:
 
 def outputs(own: Variables, decision: Decision) -> list[Output]:
     """The safety backups, and the notes about held streams. Without a leader, nobody knows yet if any is held."""
-    saves = [
-        Output(f"{own['save_path']}/{account_directory_name(one['account'])}", "save_path") for one in decision["save"]
-    ]
+    saves = [Output(account_path(own["save_path"], one["account"]), "save_path") for one in decision["save"]]
     return saves if decision["action"] == "restore" else [*saves, *loss.held_notes(own, decision)]
 
 

@@ -27,7 +27,7 @@ from .shared import files, verdict
 from .shared.accounts import add_logins, of_cluster
 from .shared.facts import BaseDecision, BaseFacts, Output
 from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, CLUSTER_INFO, STAT, Ask, checked, has_failed
-from .shared.repository import account_names, store_login, store_options
+from .shared.repository import account_names, account_path, store_login, store_options
 from .shared.results import AppliedStep, Apply, Diff, Difference, Picture
 from .shared.runbook import Runbook
 from .shared.variables import BaseVariables, connection_of
@@ -171,7 +171,7 @@ def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
     login = connection_of(own["accounts"], account, {}) if own["accounts"] else None
     chosen = {"path": path, "streams": own["streams"], "exclude": own["exclude"]}
     if own["against"] == "backup":
-        backup = f"{own['repository']}/{account_directory_name(account)}"
+        backup = account_path(own["repository"], account)
         found = checked(ask(ACCOUNT_DIFF, {**chosen, "backup": backup, **store_options(own)}, login))
         return {"account": account, "found": found, "planned": {}}
     found = checked(ask(ACCOUNT_DIFF, chosen, login))
@@ -179,7 +179,7 @@ def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
     options = {**chosen, **{key: value for key, value in allowed.items() if value not in ("", None)}}
     for name in ("repository", "backup_path"):
         if is_address(str(own[name])):
-            options[name] = f"{own[name].rstrip('/')}/{account_directory_name(account)}"
+            options[name] = account_path(own[name], account)
     planned: Apply = (
         {} if found["as_declared"] else ask(ACCOUNT_APPLY, {**options, **store_login(own)}, login, check=True)
     )

@@ -9,7 +9,6 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, moment
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
@@ -80,7 +79,7 @@ def decide(facts: Facts) -> BaseDecision:
             "step": "check",
             "object": account,
             "reason": "",
-            "effect": f"{facts['repository']}/{account_directory_name(account)}, level {facts['level']}",
+            "effect": f"{account_path(facts['repository'], account)}, level {facts['level']}",
         }
         for account in facts["accounts"]
     ]
