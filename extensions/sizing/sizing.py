@@ -6,7 +6,10 @@
 from __future__ import annotations
 
 import argparse
+import functools
 import math
+import runpy
+from pathlib import Path
 
 #: Option, its default, and its meaning. Rates are megabytes of messages in a second.
 OPTIONS = (
@@ -24,10 +27,12 @@ OPTIONS = (
     ("restore-rate", None, "measured throughput of a restore with one replica, in MB/s"),
     ("replication-rate", None, "measured throughput of the replication after a restore, in MB/s"),
 )
-#: Seconds for each stream, whatever its size: in a backup, and for each of its replicas in a restore.
-BACKUP_EACH, RESTORE_EACH = 0.006, 0.015
-#: Megabytes in a second, and seconds for each message: of the server that receives a restore, and of each follower.
-RECEIVER, FOLLOWER = (218, 3.8e-6), (190, 2.2e-6)
+#: Seconds for each stream in a backup, whatever its size.
+BACKUP_EACH = 0.006
+#: The server that receives a restore: megabytes in a second, and seconds for each message.
+RESTORE_RATE, RESTORE_MESSAGE = 218, 3.8e-6
+#: The estimate that drills report too.
+REPLICATION = runpy.run_path(str(Path(__file__).resolve().parents[2] / "plugins/module_utils/_sandbox/replication.py"))
 #: Megabytes of a stream's directory in each set, and streams on a page of the list.
 DIRECTORY, PAGE = 0.004, 256
 #: How often a new message is uploaded, with compaction. Megabytes of metadata for a stream in an interval.
@@ -48,16 +53,16 @@ def span(seconds: float) -> str:
 
 def recovery(given: argparse.Namespace) -> tuple[float, float]:
     """Seconds until the restored streams take messages, and the further seconds until they are fully replicated."""
-    size, followers = given.gigabytes * 1000, max(given.replicas - 1, 0)
-
-    def seconds(rate: float, each: float) -> float:
-        return float(size / rate + size * 1e6 / given.message_bytes * each)
-
+    size = given.gigabytes * 1000
+    messages = size * 1e6 / given.message_bytes
     transfer = size * given.packed / 100 / (given.link / 8)
-    restore = size / given.restore_rate if given.restore_rate else seconds(*RECEIVER)
-    replication = size / given.replication_rate if given.replication_rate else followers * seconds(*FOLLOWER)
-    elections = given.streams * RESTORE_EACH
-    return max(transfer, restore) + elections, replication + followers * elections if followers else 0
+    restore = size / given.restore_rate if given.restore_rate else size / RESTORE_RATE + messages * RESTORE_MESSAGE
+    replicate = functools.partial(REPLICATION["replication_seconds"], given.replicas, given.streams)
+    if given.replication_rate and given.replicas > 1:
+        replication = replicate(0, 0) + size / given.replication_rate
+    else:
+        replication = replicate(messages, size * 1e6)
+    return max(transfer, restore) + given.streams * REPLICATION["EACH_STREAM"], replication
 
 
 def estimate(given: argparse.Namespace) -> dict[str, str]:
