@@ -7,3 +7,5 @@ minor_changes:
 bugfixes:
   - A V1 snapshot that was written from a stream with many large gaps could have blocks that span billions of sequences, each
     of which costs the server memory.
+  - On nats-server 2.15 without encryption, a stream with ``compression`` lost it for the restored messages if the run wrote
+    a V1 snapshot, for example to merge a bucket.

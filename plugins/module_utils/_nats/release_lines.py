@@ -170,6 +170,11 @@ class Line:
         return self.certain and _COMPARED_FORMATS.issuperset(self.versions)
 
     @property
+    def loads_compressed_blocks(self) -> bool:
+        """A V1 snapshot may have compressed blocks. An encrypted store of 2.10 cannot read them."""
+        return self.certain and self.writes_v2
+
+    @property
     def empty_mirrors_diverge(self) -> bool:
         """Replicas of a mirror stop with "failed to apply delete range" after their leader has skipped alone."""
         return self.versions[-1] >= (2, 15, 0)

@@ -132,7 +132,8 @@ def _meta(js: JetStream, backup: Backup, options: RestoreOptions) -> StreamMeta 
         return None
     config, _notes = supported_config(wanted_config(backup, options), (), js, drop=True)
     same = options.selection.everything and config["name"] == backup.stream
-    return StreamMeta(config, options.created or (backup.manifest.created if same and backup.manifest else ""))
+    created = options.created or (backup.manifest.created if same and backup.manifest else "")
+    return StreamMeta(config, created, js.line.loads_compressed_blocks)
 
 
 @dataclasses.dataclass(frozen=True)

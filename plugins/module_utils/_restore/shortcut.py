@@ -16,12 +16,10 @@ import typing as t
 
 from .._base.progress import meter
 from .._base.threads import to_its_end
-from .._nats.account_limits import in_memory, reserved_by
+from .._nats.account_limits import reserved_by
 from .._nats.api import JetStream
-from .._nats.errors import ConnectionLostError, NatsError
-from .._nats.model import Json, StreamInfo, StreamState, is_queue, replicas_of
-from .._nats.shapes import STREAM, read_answer
-from .._repository.checks.compare import MARKER
+from .._nats.model import Json, StreamState, is_queue, replicas_of
+from .._repository.checks.backup import Backup
 from .._snapshot.codec.s2 import encode_stored, snappy
 from .._snapshot.errors import FormatError
 from .._snapshot.rewrite.small_blocks import Read, as_read
@@ -30,10 +28,10 @@ from .._snapshot.v2.reader import MAGIC, STATE_NAME, write_entry
 from .delivery import Delivery
 from .errors import UnconvertedError
 from .job import RestoreJob
-from .live.delete import discard_probe
 from .model import Plan
-from .preflight.permissions import may_restore
-from .preflight.relax import TRIALS, may_create, probe_name, trial_name
+from .origins.identity import fits_v1
+from .preflight.probe_restore import restore_probe
+from .preflight.relax import TRIALS
 from .preflight.sizing import written
 
 if t.TYPE_CHECKING:
@@ -49,16 +47,16 @@ _SLOWEST = 24 << 20
 _ACTIVE = ("mirror", "sources", "allow_msg_ttl", "allow_msg_schedules")
 
 
-def is_alike(config: Json, state: StreamState) -> bool:
+def is_alike(backup: Backup, config: Json) -> bool:
     """Whether a standalone server makes the same stream of both formats, as far as its settings show."""
-    if in_memory(config) or is_queue(config) or replicas_of(config) > 1 or any(map(config.get, _ACTIVE)):
+    state = backup.state
+    if not fits_v1(backup, config) or is_queue(config) or replicas_of(config) > 1 or any(map(config.get, _ACTIVE)):
         return False
-    # The formats apply exceeded limits in another order, and only V2 compresses the blocks.
+    # The formats apply exceeded limits in another order.
     limits = (("max_msgs", state.messages), ("max_bytes", state.bytes))
     return (
         not any(0 < int(config.get(key) or 0) < used for key, used in limits)
         and int(config.get("first_seq") or 0) <= state.first_seq
-        and (config.get("compression") or "none") == "none"
     )
 
 
@@ -72,7 +70,7 @@ async def conversion_for(
     backup, state, speed = plan.backup, plan.backup.state, js.connection.flow.speed
     # In a cluster, a probe can end up on another server than the stream.
     possible = backup.format == "V2" and js.line.restores_formats_alike and not (js.clustered or js.linked)
-    if not (possible and job.options.may_convert and is_alike(plan.config, state) and is_alike(config, state)):
+    if not (possible and job.options.may_convert and is_alike(backup, plan.config) and is_alike(backup, config)):
         return None
     engine = await to_its_end(lambda _stop: _engine(state)) if _pays(state, speed.rate if speed else None) else None
     if engine is None:
@@ -125,7 +123,10 @@ async def _has_room(js: JetStream, job: RestoreJob, size: int, reservation: int)
     """
     state = json.dumps({"bytes": size}).encode()
     snapshot = MAGIC + write_entry(STATE_NAME, time.time_ns(), 0, b"", state) + write_entry(b"", 0, 0, b"", b"")
-    return await _probe(js, job, TRIALS - 3, reservation, lambda _config: snapshot) is not None
+    probed = await restore_probe(
+        js, job, TRIALS - 3, {"max_bytes": reservation}, lambda _config: [encode_stored(snapshot)]
+    )
+    return probed is not None
 
 
 async def _is_unencrypted(js: JetStream, job: RestoreJob) -> bool:
@@ -135,35 +136,10 @@ async def _is_unencrypted(js: JetStream, job: RestoreJob) -> bool:
     """
     from .._snapshot.v1.writer import signed_record  # noqa: PLC0415  as above
 
-    def snapshot(config: Json) -> bytes:
+    def chunks(config: Json) -> list[bytes]:
         name, now = config["name"], time.time_ns()
         block = [("msgs/1.blk", signed_record(name, 1, now, name.encode())), ("msgs/1.key", b"")]
-        return tar_files([*meta_members("", name, config), *block], now) + bytes(1024)
+        return [encode_stored(tar_files([*meta_members("", name, config), *block], now) + bytes(1024))]
 
-    info = await _probe(js, job, TRIALS - 4, 64 * 1024, snapshot)
-    return info is not None and info.state.messages == 1
-
-
-async def _probe(
-    js: JetStream, job: RestoreJob, number: int, max_bytes: int, snapshot: t.Callable[[Json], bytes]
-) -> StreamInfo | None:
-    """Restore a trial stream, and delete it. `None` if that is not allowed, or fails."""
-    name = trial_name(js, job.name, number)
-    is_taken = name == probe_name(job.name) and job.replaced.reservation.made
-    if is_taken or not (may_create(js, name) and may_restore(js, name)):
-        return None
-    config = {"name": name, "storage": "file", "subjects": [name], "max_bytes": max_bytes, "metadata": {MARKER: name}}
-    subject, info = "", None
-    try:
-        subject = await js.restore(name, {"config": config, "state": {}}, timeout=js.connection.options.request_timeout)
-        for chunk in (encode_stored(snapshot(config)), b""):
-            answer = (await js.connection.request(subject, chunk)).data
-            if answer:
-                info = StreamInfo.parse(read_answer(answer, f"restore of {name}", subject, STREAM))
-    except ConnectionLostError:
-        raise
-    except NatsError:
-        if subject:
-            await js.abort_restore(subject)  # a standalone server cannot run two restores at once
-    await discard_probe(js, name)
-    return info
+    probed = await restore_probe(js, job, TRIALS - 4, {"max_bytes": 64 * 1024}, chunks)
+    return probed is not None and probed.info is not None and probed.info.state.messages == 1

@@ -45,6 +45,7 @@ from .._restore.verify.missing import compare_messages, with_deleted
 from .._snapshot.errors import FormatError
 from .compare import NAMED, Reading, consumer_differences, doubts, read_and_compare
 from .readback import Readback, Wire
+from .replication import replication_seconds
 from .server import LocalServer, Scratch, ServerError, captures_own_traffic
 
 ACCOUNT = "DRILL"
@@ -55,8 +56,6 @@ _PATIENCE = 5.0
 _LAST_WORDS = 0.3
 # The maximum that a server accepts.
 _MAX_PAYLOAD = 64 * 1024 * 1024
-# Seconds that a follower needs for a stream, for each message and for each byte, as in extensions/sizing/sizing.py.
-_FOLLOWER = 0.015, 2.2e-6, 1 / 190e6
 
 
 class DrillRun:
@@ -183,7 +182,7 @@ class DrillRun:
             config=config,
             origins=False,
             places_sources=False,
-            may_convert=is_alike(backup.config, backup.state) and not _is_from_cluster(backup),
+            may_convert=is_alike(backup, backup.config) and not _is_from_cluster(backup),
             temp_path=self._options.parent,
         )
         target = dataclasses.replace(await look_at_target(js), sourced=frozenset())
@@ -362,9 +361,7 @@ class Drill:
         """The estimated seconds that a cluster needs after the restore, until all replicas are current."""
         if self.status not in ("identical", "different"):
             return 0.0
-        each, message, byte = _FOLLOWER
-        followers = max(replicas_of(self.backup.config) - 1, 0)
-        return followers * (each + self.reading.messages * message + self.reading.size * byte)
+        return replication_seconds(replicas_of(self.backup.config), 1, self.reading.messages, self.reading.size)
 
     def record(self, server: str) -> DrillRecord:
         """What later runs learn of it. `server`: its version."""

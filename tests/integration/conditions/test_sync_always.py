@@ -35,7 +35,7 @@ def test_small_messages_are_restored(make_server, tmp_path, user, storage):
     assert rounds.differences(oracle.picture(source), oracle.picture(target)) == []
 
 
-@pytest.mark.parametrize("point", ["probe:STREAM.RESTORE.answer#1", "send:JS#2", "delete_probe:STREAM.DELETE#1"])
+@pytest.mark.parametrize("point", ["probe:STREAM.RESTORE.answer#1", "send_probe:JS#2", "delete_probe:STREAM.DELETE#1"])
 def test_the_probe_of_a_killed_run_is_removed(make_cluster, tmp_path, point):
     cluster = make_cluster()
     rounds.create_stream(cluster, "S")

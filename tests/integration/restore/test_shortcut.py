@@ -356,7 +356,6 @@ def queued(retention):
 
 DIFFERENT = {
     "memory": (lambda server: fill(server, storage="memory"), {}),
-    "compression": (lambda server: fill(server, compression="s2"), {}),
     "ttl": (lambda server: fill(server, allow_msg_ttl=True, subject_delete_marker_ttl=HOUR), {}),
     "schedules": (lambda server: fill(server, allow_msg_schedules=True), {}),
     "workqueue": (queued("workqueue"), {}),
@@ -377,6 +376,43 @@ def test_v2_is_sent_where_the_formats_differ(server, tmp_path, case):
     path = backed_up(server, "S", tmp_path / "backup")
     rounds.delete(server, ["S"])
     assert restore(server, path, **options)[1] == ["V2"]
+
+
+def disk_usage(server):
+    return sum(one.stat().st_size for one in server.store.rglob("*.blk"))
+
+
+def test_a_compressed_stream_stays_compressed(pair, tmp_path):
+    rounds.create_stream(pair[0], "S", compression="s2")
+    bulk.publish(pair[0], (f"S.{number % 4}" for number in range(9000)), lambda rng: rng.randbytes(8) * 500)
+    compare_both_ways(pair, lost(pair[0], tmp_path / "backup"), tmp_path)
+    # The last block, which has 4 MiB, is not compressed.
+    assert disk_usage(pair[1]) < 6 * MIB
+    for server in pair:
+        oracle.ask(server, "STREAM.MSG.DELETE.S", {"seq": 2000})
+        oracle.ask(server, "STREAM.PURGE.S", {"seq": 500})
+        server.kill()
+        server.start()
+    first, second = ([(one.seq, one.sha256) for one in oracle.dump(server, "S")] for server in pair)
+    assert first == second
+    assert len(second) > 8500
+
+
+@pytest.mark.parametrize(
+    ("version", "cipher", "most"), [("2.15.4", None, 6), ("2.15.4", "aes", 40), ("2.10.29", "aes", 40)]
+)
+def test_a_merged_bucket_keeps_its_compression(make_server, tmp_path, version, cipher, most):
+    """A merge sends V1. An encrypted store decompresses its blocks, and one of 2.10 would lose compressed ones."""
+    server, config = make_server(version=version, encryption=cipher), {**BUCKET, "compression": "s2"}
+    oracle.ask(server, "STREAM.CREATE.KV_users", config)
+    bulk.publish(server, (f"$KV.users.{key}" for key in range(9000)), lambda rng: rng.randbytes(8) * 500)
+    before, path = oracle.dump(server, "KV_users"), lost(server, tmp_path / "backup", "KV_users")
+    oracle.ask(server, "STREAM.CREATE.KV_users", config)
+    bulk.publish(server, ["$KV.users.new"])
+    assert restore(server, path, on_conflict="merge", safety_path=str(tmp_path / "safety"))[1] == ["V1"]
+    server.restart()
+    assert oracle.dump(server, "KV_users")[:-1] == before
+    assert disk_usage(server) < most * MIB
 
 
 def test_lower_limits_of_subjects_leave_the_same_messages(pair, tmp_path):
@@ -478,7 +514,8 @@ def test_a_wrong_digest_leaves_no_stream(server, tmp_path):
 KILLING = """
 import os, runpy, sys
 runpy.run_path({prelude!r}, run_name="__main__")
-from {package} import send, shortcut
+from {package} import send
+from {package}.preflight import probe_restore
 calls, original = [], {function}
 
 async def killing(*arguments):
@@ -492,7 +529,8 @@ async def killing(*arguments):
 
 
 @pytest.mark.parametrize(
-    ("function", "call"), [("shortcut.discard_probe", 1), ("shortcut.discard_probe", 2), ("send.Sender._publish", 2)]
+    ("function", "call"),
+    [("probe_restore.discard_probe", 1), ("probe_restore.discard_probe", 2), ("send.Sender._publish", 2)],
 )
 def test_the_next_run_finishes_a_killed_one(server, tmp_path, function, call):
     fill(server, 900)

@@ -11,9 +11,11 @@ from unittest.mock import AsyncMock
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import RequestTimeoutError
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight import sync_always
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight import probe_restore, sync_always
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import FrameParser, decode_frame
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import EntryParser
+
+JOB = types.SimpleNamespace(name="S")
 
 
 @pytest.mark.parametrize("round_trip", [0.0001, 0.3])
@@ -27,16 +29,17 @@ async def test_it_measures_the_messages_and_not_the_network_or_a_pause(monkeypat
         server.now += round_trip + next(pauses) + each * server.unstored
         found = [entry for frame in frames.feed(chunk) for entry in entries.feed(decode_frame(frame))]
         server.unstored = sum(bool(entry.sequence) for entry in found)
+        return types.SimpleNamespace(data=b"")
 
-    monkeypatch.setattr(sync_always, "time", types.SimpleNamespace(monotonic=lambda: server.now, time_ns=lambda: 1))
+    monkeypatch.setattr(probe_restore, "time", types.SimpleNamespace(monotonic=lambda: server.now))
     js = AsyncMock(permissions={}, prefix="$JS.API")
     js.connection.request = request
-    assert await sync_always._probe(js, {"name": "S"}) == pytest.approx(each, rel=0.02)
+    assert await sync_always._probe(js, JOB, {}) == pytest.approx(each, rel=0.02)
     js.delete_stream.assert_awaited_once_with(js.restore.await_args.args[0])
 
 
 async def test_a_probe_on_a_crashed_server_does_not_end_the_restore():
     js = AsyncMock(permissions={}, prefix="$JS.API")
     js.restore.side_effect = js.delete_stream.side_effect = RequestTimeoutError("no response")
-    assert await sync_always._probe(js, {"name": "S"}) == 0
+    assert await sync_always._probe(js, JOB, {}) == 0
     js.delete_stream.assert_awaited_with(js.restore.await_args.args[0])

@@ -110,9 +110,8 @@ class MergeExecution(_Merging):
         await self._held.enter_async_context(job.slot)
         file = self._files.enter_context(scratch(job, self._merge.state().bytes))
         self._data = path_of(file)
-        self._output = Output(
-            file, StreamMeta(plan.config, plan.created or self._created()) if plan.backup.format == "V1" else None
-        )
+        meta = StreamMeta(plan.config, plan.created or self._created(), js.line.loads_compressed_blocks)
+        self._output = Output(file, meta if plan.backup.format == "V1" else None)
         await self._try_out()
         await live.back_up(js, self._existing, plan.existing_consumers)
         await self._write()

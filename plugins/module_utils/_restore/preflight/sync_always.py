@@ -19,17 +19,14 @@ import weakref
 from ..._nats.account_limits import reserved_by
 from ..._nats.api import JetStream
 from ..._nats.connection import Connection
-from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
 from ..._nats.model import Json, replicas_of
-from ..._repository.checks.compare import MARKER
 from ..._snapshot.codec.s2 import encode_stored, stored_frames
 from ..._snapshot.v2.reader import MAGIC, STATE_NAME, write_entry
 from ..job import RestoreJob
-from ..live.delete import discard_probe
 from ..model import Plan
 from ..origins.identity import fits_v1
-from .permissions import may_restore
-from .relax import TRIALS, may_create, trial_name
+from .probe_restore import restore_probe
+from .relax import TRIALS
 
 # Messages that a run restores before the probe pays off, and that a stream needs for its conversion to pay off.
 _OF_RUN, _OF_STREAM = 1000, 100
@@ -65,36 +62,18 @@ async def is_slow_as_v2(js: JetStream, job: RestoreJob, plan: Plan) -> bool:
     async with finding.lock:
         if finding.syncs is None and finding.messages >= _OF_RUN:
             async with job.slot:
-                finding.syncs = await _probe(js, config) > _SYNCED
+                finding.syncs = await _probe(js, job, config) > _SYNCED
     return bool(finding.syncs)
 
 
-async def _probe(js: JetStream, like: Json) -> float:
+async def _probe(js: JetStream, job: RestoreJob, like: Json) -> float:
     """The seconds in which the server stores one message; 0 if the probe stream is refused."""
-    name = trial_name(js, like["name"], TRIALS - 2)
-    if not (may_create(js, name) and may_restore(js, name)):
-        return 0
-    config: Json = {"name": name, "storage": "file", "subjects": [name], "metadata": {MARKER: name}}
-    config.update(placement=like.get("placement"), max_bytes=_PROBE_BYTES if reserved_by(like) else -1)
-    try:
-        subject = await js.restore(name, {"config": config, "state": {}}, timeout=js.connection.options.request_timeout)
-        seconds = [await _send(js, subject, chunk) for chunk in _chunks()]
-    except ConnectionLostError:
-        raise
-    except NatsError as exc:
-        if isinstance(exc, (ApiError, PermissionDeniedError)) and exc.error != "stream_exists":
-            return 0
-        seconds = []
-    await discard_probe(js, name)
+    settings = {"placement": like.get("placement"), "max_bytes": _PROBE_BYTES if reserved_by(like) else -1}
+    probed = await restore_probe(js, job, TRIALS - 2, settings, lambda _config: _chunks())
+    seconds = probed.seconds if probed else ()
     # The server acknowledges a chunk when it has stored the one before. The minimum of each kind has the least noise.
     after_one, after_sample = seconds[2 : 2 + 2 * _ROUNDS : 2], seconds[3 : 2 + 2 * _ROUNDS : 2]
     return (min(after_sample) - min(after_one)) / _SAMPLE if seconds else 0
-
-
-async def _send(js: JetStream, subject: str, chunk: bytes) -> float:
-    began = time.monotonic()
-    await js.connection.request(subject, chunk)
-    return time.monotonic() - began
 
 
 def _chunks() -> list[bytes]:
@@ -105,4 +84,4 @@ def _chunks() -> list[bytes]:
     blocks = [b"".join(write_entry(b"p", now, next(sequences), b"", b"") for _one in range(size)) for size in sizes]
     blocks.append(write_entry(b"", 0, 0, b"", b""))
     head = encode_stored(MAGIC + write_entry(STATE_NAME, now, 0, b"", json.dumps(state).encode()))
-    return [head, *(b"".join(stored_frames(block)) for block in blocks), b""]
+    return [head, *(b"".join(stored_frames(block)) for block in blocks)]

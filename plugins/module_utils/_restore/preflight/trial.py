@@ -24,7 +24,6 @@ from ..._nats.errors import STREAM_OFFLINE, ApiError, PermissionDeniedError, Req
 from ..._nats.hops import chunk_size
 from ..._nats.model import Json, StreamInfo, replicas_of
 from ..._nats.servers import UNTIL_OFFLINE
-from ..._nats.shapes import read_answer
 from ..._nats.space import FULL, NO_PEERS, NO_RESOURCES, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
@@ -33,6 +32,7 @@ from ..live.single_replica import create_new
 from .checks import check_replicas
 from .consumers import of_clients
 from .permissions import may_restore
+from .probe_restore import send_probe
 from .relax import Requests, may_create, probe_config, relax_after, trial_name
 
 _STREAM_FULL = 10027
@@ -148,20 +148,11 @@ async def can_stage(js: JetStream, stream: str, size: int) -> bool | None:
     name, chunk = trial_name(js, stream), chunk_size(js, 0, _CHUNK)
     if not may_restore(js, name):
         return None
+    chunks = (bytes(min(chunk, size - start)) for start in range(0, size, chunk))
     try:
-        request = {"config": {"name": name, "storage": "file"}, "state": {}}
-        subject = await js.restore(name, request, timeout=js.connection.options.request_timeout)
-    except (ApiError, PermissionDeniedError):
-        return None
-    try:
-        for start in range(0, size, chunk):
-            reply = await js.connection.request(subject, bytes(min(chunk, size - start)))
-            if reply.data:
-                read_answer(reply.data, f"free space check for stream {stream}", subject)
+        await send_probe(js, {"name": name, "storage": "file"}, chunks)
     except (ApiError, PermissionDeniedError) as exc:
         return False if isinstance(exc, ApiError) and lacks_space(exc) else None
-    finally:
-        await js.abort_restore(subject)
     return True
 
 

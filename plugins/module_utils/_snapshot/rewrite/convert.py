@@ -68,7 +68,7 @@ class Conversion:
     def blocks(self, config: dict[str, t.Any]) -> t.Iterator[bytes]:
         """The V1 snapshot of a stream with this configuration. Its end follows only after that of the V2 snapshot."""
         out, last_ns = io.BytesIO(), 0
-        writer = V1Writer(out, StreamMeta(config), time.time_ns())
+        writer = V1Writer(out, StreamMeta(config, may_compress=True), time.time_ns())
         for batch in self._batches:
             writer.batch(batch)
             last_ns = batch.stamp(-1)[1]

@@ -15,7 +15,9 @@ class StreamMeta:
     """The stream that a V1 snapshot describes. Servers restore it only under the name in config.
 
     created: RFC 3339. Without it, the time of the restore.
+    may_compress: the server that gets the snapshot is known to load compressed blocks.
     """
 
     config: dict[str, Any]
     created: str = ""
+    may_compress: bool = False

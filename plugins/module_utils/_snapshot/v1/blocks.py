@@ -14,8 +14,8 @@ from ..batch import MAX_BYTES, MAX_ROWS, Batch, scanned
 from ..check.engine import Engine, choose, decode_sparsely
 from ..codec.frame_writer import Source
 from ..codec.kernels import COLUMNS, END, HASH_SIZE, IS_MESSAGE, MAX_RECORD, MIN_RECORD, START
-from ..codec.s2 import FrameParser, Stop, frames_of
-from ..codec.varint import read_uvarint
+from ..codec.s2 import S2_IDENTIFIER, Buffer, FrameParser, Stop, encode_frames, frames_of
+from ..codec.varint import read_uvarint, write_uvarint
 from ..data import MOST_BLOCK, MOST_TOMBSTONES, TOO_LARGE, Allowance, Data, allowance, size_of, too_large
 from ..errors import FormatError
 from ..ranges import HIGHEST
@@ -32,6 +32,14 @@ def block_number(name: str) -> int | None:
     number = name[len(_BLOCK[0]) : -len(_BLOCK[1])]
     fits = name.startswith(_BLOCK[0]) and name.endswith(_BLOCK[1]) and number.isascii() and number.isdigit()
     return int(number) if fits and len(number) < 11 else None
+
+
+def compressed(block: Buffer) -> Buffer:
+    """The block as a server stores it for a stream with compression, if that is smaller. See `Block._expanded`."""
+    view = memoryview(block)
+    frames = encode_frames(view[:-HASH_SIZE])
+    data = b"".join((COMPRESSED, write_uvarint(len(view)), S2_IDENTIFIER, *frames, view[-HASH_SIZE:]))
+    return data if len(data) < len(view) else block
 
 
 class Record(t.NamedTuple):

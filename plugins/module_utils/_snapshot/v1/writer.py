@@ -25,7 +25,7 @@ from ..codec.s2 import S2_IDENTIFIER, Buffer, encode_frames, salt
 from ..errors import FormatError
 from ..reader import Consumer
 from ..rewrite.stream_meta import StreamMeta
-from .blocks import Block
+from .blocks import Block, compressed
 from .checksums import CHECKSUM_COST, damaged, signed
 from .encode import TAR_BLOCK, consumer_identity, encode_consumer_positions, meta_members, tar_member
 from .reader import ERASED, HAS_HEADER, RECORD_HEAD
@@ -49,6 +49,8 @@ class V1Writer:
         self._file, self.frames = file, FrameWriter(file)
         self._stream = meta.config["name"]
         self._time_ns = time_ns
+        # A server compresses a block only when it fills it, and leaves those of a snapshot as they are.
+        self._compresses = meta.may_compress and meta.config.get("compression") == "s2"
         #: The number of the last block so far.
         self.last_block = 0
         self._first = self._last = 0
@@ -98,12 +100,12 @@ class V1Writer:
 
     def finish(self, state: dict[str, Any], consumers: tuple[Consumer, ...]) -> None:
         """Write what comes after the messages. state: of the stream, with last_seq and last_ts."""
-        self._flush()
         if state["last_seq"] > self._last:
+            self._flush()
             # The stream's last messages were deleted. An erased record keeps their place, and the time of the last one.
             last = state["last_seq"]
             self._append(last, last, _record(last | ERASED, parse_ns(state["last_ts"]), b"", b"", b""))
-            self._flush()
+        self._flush(is_last=True)
         self._collect()
         for one in consumers:
             place = f"obs/{one.name}/"
@@ -126,11 +128,12 @@ class V1Writer:
         self._new.append(records)
         self._new_size += len(records)
 
-    def _flush(self) -> None:
+    def _flush(self, *, is_last: bool = False) -> None:
         name, copied, new = f"msgs/{self.last_block}.blk", self._copied, self._new
+        compresses = self._compresses and not is_last  # the server appends to the last block
         if new:
             engine, key = choose(self._new_size * CHECKSUM_COST), key_of(self._stream, self.last_block)
-            self._coming.append(self._pool.submit(_block_frames, name, new, engine, key, self._time_ns))
+            self._coming.append(self._pool.submit(_block_frames, name, new, engine, key, self._time_ns, compresses))
             self._collect(_THREADS)
         elif copied:
             self._collect()
@@ -160,9 +163,12 @@ def signed_record(stream: str, sequence: int, time_ns: int, subject: bytes) -> b
     return bytes(signed(Block("", _record(sequence, time_ns, subject, b"", b""), PYTHON), key_of(stream, 1)))
 
 
-def _block_frames(name: str, records: list[Buffer], engine: Engine, key: tuple[int, ...], time_ns: int) -> list[bytes]:
+def _block_frames(
+    name: str, records: list[Buffer], engine: Engine, key: tuple[int, ...], time_ns: int, compresses: bool
+) -> list[bytes]:
     """The frames of a whole member with these records, which get their checksums."""
     data = signed(Block(name, b"".join(records), engine), key)
+    data = compressed(data) if compresses else data
     parts = (tar_member(name, len(data), time_ns), data, bytes(-len(data) % TAR_BLOCK))
     return [frame for part in parts for frame in encode_frames(memoryview(part))]
 
