@@ -22,7 +22,19 @@ from array import array
 
 from .check.engine import Engine
 from .codec.frame_writer import Source
-from .codec.kernels import COLUMNS, CONTENT, END, HASH_SIZE, HEADER, SEQUENCE, START, SUBJECT, SUBJECT_END, TIME
+from .codec.kernels import (
+    COLUMNS,
+    CONTENT,
+    END,
+    HASH_SIZE,
+    HEADER,
+    SEQUENCE,
+    START,
+    SUBJECT,
+    SUBJECT_END,
+    SUBJECT_SLOTS,
+    TIME,
+)
 from .codec.s2 import Buffer
 from .ranges import Ranges
 from .removal import stored_size
@@ -114,6 +126,14 @@ class Batch:
             if len(found) == len(self):  # unless a subject has such a byte
                 return found
         return [data[start:end] for start, end in zip(self.column(SUBJECT), self.column(SUBJECT_END))]
+
+    def distinct_subjects(self) -> set[bytes]:
+        """The set of `subjects`, without an object for each message."""
+        if not self.engine.kernels:
+            return set(self.subjects)
+        seen, flags = array("q", bytes(8 * SUBJECT_SLOTS)), array("B", bytes(len(self)))
+        self.engine.run("mark_new_subjects", self.data, self.rows, len(self), seen, flags)
+        return set(self.where(flags.tobytes()).subjects)
 
     def contents(self) -> tuple[list[bytes], list[bytes]]:
         """The header blocks and the payloads."""

@@ -10,11 +10,13 @@ import datetime
 import io
 import json
 import random
+from unittest import mock
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.subjects import matches, matching
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.batch import messages_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import engine as engines
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import quick
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import json_kernel, kernels, s2, varint
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.json_lines import encode_lines
@@ -25,7 +27,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrit
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.stream_meta import StreamMeta
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1 import blocks, index, writer
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import (
+    MAGIC,
+    STATE_NAME,
+    Message,
+    write_entry,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.scanner import as_entries, batch_of
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -89,6 +96,7 @@ def test_selections_and_encodings(engine, seed, first, v1):
         (selection.of(batch), list(filter(selected, messages))),
     ):
         assert list(part.messages()) == wanted
+        assert part.distinct_subjects() == {one.subject.encode(errors="surrogateescape") for one in wanted}
         assert part.ranges == Ranges.of(one.sequence for one in wanted)
         sizes = [len(one.header) + one.payload_size for one in wanted]
         names = sum(len(one.subject.encode(errors="surrogateescape")) for one in wanted)
@@ -118,6 +126,33 @@ def test_damaged_records_give_the_same_outcome(engine, seed):
             return error.message, error.place
 
     assert outcome(engine) == outcome(engines.PYTHON)
+
+
+def test_subjects_that_share_a_hash_are_distinct(engine):
+    subjects = [f"k.{number % 6000}" for number in range(12_000)]
+    batch = batch_of([Message(at, 1, one, b"", 0, b"") for at, one in enumerate(subjects, 1)], engine)
+    assert batch.distinct_subjects() == set(map(str.encode, subjects))
+
+
+@settings(deadline=None, max_examples=150)
+@given(seed=st.integers(0, 2**32))
+def test_a_quick_check_that_skims_reports_the_same(engine, seed):
+    chance = random.Random(seed)
+    messages = drawn(chance)
+    state = {"messages": len(messages), "first_seq": 1, "last_seq": messages[-1].sequence}
+    head, batch = MAGIC + write_entry(STATE_NAME, 1, 0, b"", json.dumps(state).encode()), batch_of(messages)
+    body = bytearray(batch.data)
+    for _flip in range(chance.randrange(3)):
+        body[chance.choice(batch.column(kernels.START)) + chance.randrange(14)] ^= 1 << chance.randrange(8)
+    data = s2.encode_stored(head + body + bytes(5), chance.choice((1000, 1 << 16)))
+
+    def report(least):
+        with mock.patch.multiple(quick, _WORTH_SKIMMING=least, loaded=lambda: engine):
+            check = quick.QuickCheck()
+            check.feed(data)
+            return check.finish()
+
+    assert report(0) == report(1 << 30)
 
 
 @given(st.integers(0, 2**32))

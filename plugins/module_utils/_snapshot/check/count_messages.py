@@ -62,7 +62,7 @@ class Tally:
     def count(self, batch: Batch) -> None:
         """Add the messages that follow."""
         if batch:
-            found, subjects = batch.totals(), None if self.subjects is None else set(batch.subjects)
+            found, subjects = batch.totals(), None if self.subjects is None else batch.distinct_subjects()
             self.add(
                 Tally(len(batch), found.size(), found.plain, batch.stamp(0), batch.stamp(-1), found.largest, subjects)
             )

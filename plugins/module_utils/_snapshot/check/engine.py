@@ -76,6 +76,11 @@ def accelerated(*, may_compile: bool = True) -> Engine | None:
         return _attempts.get(False) or _attempts.get(True)
 
 
+def loaded() -> Engine:
+    """Return the best engine that costs nothing to load."""
+    return _attempts.get(False) or _attempts.get(True) or PYTHON
+
+
 def choose(size: int) -> Engine:
     """Return the engine for a pass over so many bytes of messages. Many passes together can justify compiling."""
     found = cached(size)

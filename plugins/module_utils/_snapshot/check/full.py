@@ -312,7 +312,7 @@ class EntryChain:
         return self._broken or self._ended
 
     def _take(self, task: dict[str, Any], result: dict[str, Any], size: int) -> None:
-        tally = Tally.from_json(result["tally"])
+        tally: Tally = result["tally"]
         if tally.first and tally.first[0] < self.least:
             message = f"found sequence {tally.first[0]}, expected {self.least} to {self.most}"
             self._break("v2_sequence", result["begin"], message)
@@ -388,7 +388,7 @@ class BlockChain:
         if result["error"]:
             self.problems.append(Problem(*result["error"]))
             return
-        tally = Tally.from_json(result["tally"])
+        tally: Tally = result["tally"]
         self.hashed += result["hashed"]
         self.bad += result["bad"]
         last = self.tally.last

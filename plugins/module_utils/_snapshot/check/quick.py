@@ -19,15 +19,18 @@ from dataclasses import replace
 from typing import Any, Callable, Optional
 
 from ..codec import crc32c
+from ..codec.kernels import COLUMNS, START
 from ..codec.s2 import STORED, Decode, Frame, FrameParser, Stop, check_stored, decode_frame
 from ..data import MOST_CONSUMER, TOO_LARGE, Data, Moved, allowance, ignore, most_decoded, pieces_of
 from ..errors import FormatError
 from ..report import WARNING, Problem, SnapshotReport
 from ..v1.reader import MemberOrder, TarWalker
 from ..v2.reader import MAGIC, Entry, EntryOrder, EntryParser, read_numbers, subject_text
-from .engine import choose, decode_sparsely
+from .engine import choose, decode_sparsely, loaded
 
 Sink = Optional[Callable[[bytes], None]]
+# Bytes of a block from which a scan of its messages saves the time that it takes to import the scanner.
+_WORTH_SKIMMING = 256 * 1024
 _BOUND = 1024 * 1024
 _MOST_PROBLEMS = 20
 _MOST_WAITING = 64
@@ -349,10 +352,21 @@ class QuickV2:
         )
 
     def _walk(self, data: bytes) -> None:
-        for entry in self._parser.feed(data):
+        for entry in filter(None, self._parser.parse(data, self._skim if len(data) >= _WORTH_SKIMMING else None)):
             self.order.accept(entry)
         # Small snapshots are read to their end. For others, the head is enough.
         self._walking = self.order.first is None or self._parser.ended
+
+    def _skim(self, data: bytes, pos: int) -> tuple[None, int]:
+        """Check and count a run of valid messages at once. Its last one is left to the parser, which describes it."""
+        from ..v2.scanner import scan_entries  # noqa: PLC0415  small snapshots do without it
+
+        order = self.order
+        batch = order.last and scan_entries(data, pos, loaded(), order.last.sequence + 1, order.most)
+        if not batch:
+            return None, pos
+        order.messages += len(batch) - 1
+        return None, batch.rows[START - COLUMNS]
 
     def _search_end(self) -> None:
         data = b""

@@ -10,7 +10,7 @@ Tasks and results are dicts for JSON, so that other processes can do them.
 - A task that runs in this process may have content: the bytes from start to end. Then no file is read.
 - A V1 task also has pieces: members or parts of them. A V2 task has aligned, least and most.
 - many_subjects is set once there are too many to count.
-- A result has error: None or [id, place, message].
+- A result has error: None or [id, place, message]. Its tally is a Tally, which `Worker` rebuilds from JSON.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ def _pieces(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]
             bad += found
         except FormatError as error:
             return {"error": [error.error, error.place, error.message]}
-    return {"error": None, "tally": tally.hashed().to_json(), "expanded": expanded, "hashed": hashed, "bad": bad}
+    return {"error": None, "tally": tally.hashed(), "expanded": expanded, "hashed": hashed, "bad": bad}
 
 
 def index_of(content: dict[str, Any] | None) -> BlockIndex | None:
@@ -120,7 +120,7 @@ def _entries(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any
         "next": pos + offset,
         "ended": ended,
         "tail": _packed(data[pos : pos + MARGIN]),
-        "tally": tally.hashed().to_json(),
+        "tally": tally.hashed(),
     }
 
 
@@ -166,7 +166,7 @@ def serve() -> None:
             answer = run_task(json.loads(line), engine)
         except OSError as error:
             answer = {"failed": error.errno, "message": error.strerror or str(error)}
-        sys.stdout.write(json.dumps(answer) + "\n")
+        sys.stdout.write(json.dumps(answer, default=Tally.to_json) + "\n")
         sys.stdout.flush()
 
 

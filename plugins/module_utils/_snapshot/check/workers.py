@@ -21,6 +21,7 @@ from ..._base import programs
 from ..._base.threads import processors
 from ..data import Data, pieces_of
 from . import segment
+from .count_messages import Tally
 from .engine import Engine
 
 #: For more decoded bytes, starting processes saves time.
@@ -72,7 +73,7 @@ class Worker:
                 stdin.flush()
                 answer = stdout.readline()
             result: dict[str, Any] | None = json.loads(answer) if answer else None
-            return result
+            return {**result, "tally": Tally.from_json(result["tally"])} if result and "tally" in result else result
         except (OSError, ValueError):
             return None
 

@@ -22,6 +22,8 @@ START, END, SEQUENCE, TIME, SUBJECT, SUBJECT_END, HEADER, CONTENT, IS_MESSAGE, C
 #: Of a V1 record: the length, sequence, time and size of the subject; the checksum; limits for its length.
 HEAD_SIZE, HASH_SIZE = 22, 8
 MIN_RECORD, MAX_RECORD = HEAD_SIZE + HASH_SIZE, 32 * 1024 * 1024
+#: The size of the hash table of `mark_new_subjects`. A power of two.
+SUBJECT_SLOTS = 4096
 
 
 def copy(src: Any, start: int, out: Any, at: int, length: int) -> None:
@@ -244,6 +246,21 @@ def mark(rows: Any, count: int, firsts: Any, lasts: Any, ranges: int, inside: in
     return 0
 
 
+def mark_new_subjects(data: Any, rows: Any, count: int, seen: Any, flags: Any) -> int:
+    """Flag the first row of each subject, and some later ones. seen: SUBJECT_SLOTS zeros, for rows by subject hash."""
+    for index in range(count):
+        start, end = rows[index * COLUMNS + SUBJECT], rows[index * COLUMNS + SUBJECT_END]
+        slot = 0
+        for pos in range(start, end):
+            slot = (slot * 31 + byte(data, pos)) & (SUBJECT_SLOTS - 1)
+        other = (seen[slot] - 1) * COLUMNS
+        is_new = other < 0 or rows[other + SUBJECT_END] - rows[other + SUBJECT] != end - start
+        for step in range(0 if is_new else end - start):
+            is_new |= data[start + step] != data[rows[other + SUBJECT] + step]
+        flags[index], seen[slot] = is_new, index + 1
+    return 0
+
+
 def runs(rows: Any, count: int, firsts: Any, lasts: Any) -> int:
     """Find the runs of consecutive sequences. Return their number, or -1 unless the sequences rise."""
     found = last = 0
@@ -321,6 +338,7 @@ KERNELS: dict[Callable[..., int], str] = {
     to_entries: "BqnnnnBnB",
     to_records: "BqnnB",
     mark: "QnQQnnB",
+    mark_new_subjects: "BqnqB",
     runs: "qnqq",
     compact: "qnB",
     gather: "BqnnnnB",
