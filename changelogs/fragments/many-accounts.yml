@@ -10,3 +10,5 @@ bugfixes:
   - A module that read hundreds of accounts could run out of file descriptors.
   - If an object store denied access to one account, ``jetstream_backup_copy`` did not copy the accounts after it.
   - Runbooks that previewed or compared with an account's login failed if its password had an invisible character.
+  - cluster_loss - no longer report the messages of an interest stream as lost if the stream's last message had no consumer,
+    and came within 100 ms of its first.

@@ -17,7 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.times impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import of_entry, server_time_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import COARSE_NS, State
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.verdict import Evidence, judge
 
 from .report import Draft, Json, Loss, Step, Warnings, result_entry, sentence_of
@@ -534,7 +534,8 @@ def _lost_of(saved: State, backup: Backup | None, live: State | None, at_ns: int
     else:
         return [{**entry, "reason": "no backup; listed in the saved cluster state"}]
     # Sequences say nothing if the stream was recreated after the backup.
-    missing = kept if saved.first_ts > rest.last_ts > 0 else min(saved.last_seq - rest.last_seq, kept)
+    is_recreated = saved.first_ts - (COARSE_NS if rest.traits.queue else 0) > rest.last_ts > 0
+    missing = kept if is_recreated else min(saved.last_seq - rest.last_seq, kept)
     reason = f"{where}; minimum count, from the saved cluster state"
     return [{**entry, "messages": missing, "since": since, "reason": reason}] if missing > 0 else []
 

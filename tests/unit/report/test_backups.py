@@ -153,6 +153,18 @@ def test_cluster_loss_plans_confirms_and_counts_what_is_lost() -> None:
     assert report["details"]["rpo_seconds"] == 100.0
 
 
+@pytest.mark.parametrize(("first_ts", "lost"), [("2026-11-22T01:00:00.09Z", []), ("2026-11-22T03:00:00Z", [50])])
+def test_an_interest_stream_whose_last_time_is_before_its_first_was_not_recreated(first_ts, lost) -> None:
+    """A server gives a message without interest the time of a clock that ticks every 100 ms."""
+    state = {"config": {"retention": "interest"}, "first_ts": first_ts, "last_ts": "2026-11-22T01:00:00Z"}
+    stream = {"account": "APP", "stream": "ORDERS", "messages": 50, "last_seq": 50, "consumers": []}
+    seen = picture(streams=[stream | state])
+    facts = looked(stored(**state), previews=[preview(would("would_create"))], picture=seen, confirm="C1")
+    done = {**facts, "decision": cluster_loss.decide(facts), "runs": [preview(would("created"))]}
+    report = make_report({**cluster_loss.conclude(done), "started_at": "2026-11-22T10:00:00Z"})
+    assert [one["messages"] for one in report["lost"]] == lost
+
+
 def test_one_stream_that_cannot_come_back_does_not_keep_the_others() -> None:
     runs = [preview(would("would_create"), would("failed", "B", reason="It is damaged."), failed=True, error="x")]
     facts = looked(stored(), stored("B"), previews=runs, confirm="C1")
