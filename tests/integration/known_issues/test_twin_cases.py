@@ -93,3 +93,21 @@ def test_a_point_in_time_after_a_partial_purge():
 )
 def test_the_backup_of_a_purged_bucket():
     replay("purged-bucket", "may_be_loss")
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=Fault,
+    reason="A backup takes a job that `max_msgs_per_subject` has replaced for a purged one, once the queue is empty.",
+)
+def test_the_backup_of_a_queue_with_a_subject_limit():
+    replay("queue-with-subject-limit", "stream_purged")
+
+
+@pytest.mark.xfail(
+    strict=True,
+    raises=Fault,
+    reason="After a merge and a restart, a backup can take a drained queue for a recreated one.",
+)
+def test_the_backup_of_a_drained_queue_after_a_restart():
+    replay("drained-queue-after-restart", "keeps")
