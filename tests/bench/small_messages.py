@@ -146,6 +146,10 @@ def rows(bench: Bench, count: int, size: int, form: str) -> Iterator[Row]:
     """Each operation beside the CLI's plain restore, and a full verification beside the CLI's."""
     log = bench.directory / "result"
 
+    def goal(ratio: float) -> str:
+        """V1 has none, because the CLI sends that faster format too."""
+        return f"wall ≥ {ratio}" if form == "V2" else ""
+
     def plain(stream: str) -> Figure:
         bench.delete(*STREAMS)
         return bench.cli("backup", "restore", "stream", str(bench.directory / stream), "--no-progress")
@@ -164,7 +168,7 @@ def rows(bench: Bench, count: int, size: int, form: str) -> Iterator[Row]:
 
     for one in operations(bench, size):
         sides = rounds(count, functools.partial(plain, one.stream), functools.partial(run, one))
-        yield Row(f"{form}, {size:,}: {one.title}", f"wall ≥ {one.goal}", *sides, None)
+        yield Row(f"{form}, {size:,}: {one.title}", goal(one.goal), *sides, None)
     for stream in ("EVENTS", "KV_users"):
         path = str(bench.directory / stream)
         # The CLI cannot validate V1.
@@ -175,4 +179,4 @@ def rows(bench: Bench, count: int, size: int, form: str) -> Iterator[Row]:
         )
         verify = functools.partial(measure_module, "backup_info", {"path": path, "verify": "full"}, log)
         title = f"{form}, {size:,}: {stream}, full verification"
-        yield Row(title, f"wall ≥ {_VERIFICATION}", *rounds(count, cli, verify), None)
+        yield Row(title, goal(_VERIFICATION), *rounds(count, cli, verify), None)
