@@ -167,7 +167,7 @@ def _block_frames(
     name: str, records: list[Buffer], engine: Engine, key: tuple[int, ...], time_ns: int, compresses: bool
 ) -> list[bytes]:
     """The frames of a whole member with these records, which get their checksums."""
-    data = signed(Block(name, b"".join(records), engine), key)
+    data: Buffer = signed(Block(name, b"".join(records), engine), key)
     data = compressed(data) if compresses else data
     parts = (tar_member(name, len(data), time_ns), data, bytes(-len(data) % TAR_BLOCK))
     return [frame for part in parts for frame in encode_frames(memoryview(part))]
