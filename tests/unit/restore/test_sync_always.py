@@ -11,7 +11,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import RequestTimeoutError
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight import probe_restore, sync_always
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight import sync_always, trial
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import FrameParser, decode_frame
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import EntryParser
 
@@ -31,7 +31,7 @@ async def test_it_measures_the_messages_and_not_the_network_or_a_pause(monkeypat
         server.unstored = sum(bool(entry.sequence) for entry in found)
         return types.SimpleNamespace(data=b"")
 
-    monkeypatch.setattr(probe_restore, "time", types.SimpleNamespace(monotonic=lambda: server.now))
+    monkeypatch.setattr(trial, "time", types.SimpleNamespace(monotonic=lambda: server.now))
     js = AsyncMock(permissions={}, prefix="$JS.API")
     js.connection.request = request
     assert await sync_always._probe(js, JOB, {}) == pytest.approx(each, rel=0.02)

@@ -6,46 +6,17 @@
 
 from __future__ import annotations
 
-import dataclasses
-import time
 import typing as t
 
 from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError
-from ..._nats.model import Json, StreamInfo
-from ..._nats.shapes import STREAM, read_answer
+from ..._nats.model import Json
 from ..._repository.checks.compare import MARKER
+from ..job import RestoreJob
 from ..live.delete import discard_probe
 from .permissions import may_restore
 from .relax import may_create, probe_name, trial_name
-
-if t.TYPE_CHECKING:
-    from ..job import RestoreJob
-
-
-@dataclasses.dataclass(frozen=True)
-class Probed:
-    """`seconds`: until the response to each chunk. `info`: the stream, if the transfer has created it."""
-
-    seconds: tuple[float, ...]
-    info: StreamInfo | None
-
-
-async def send_probe(js: JetStream, config: Json, chunks: t.Iterable[bytes]) -> Probed:
-    """Send one chunk at a time. An empty one ends the transfer, and without that it is aborted. Raises NatsError."""
-    name, seconds, info = config["name"], [], None
-    subject = await js.restore(name, {"config": config, "state": {}}, timeout=js.connection.options.request_timeout)
-    try:
-        for chunk in chunks:
-            began = time.monotonic()
-            answer = (await js.connection.request(subject, chunk)).data
-            seconds.append(time.monotonic() - began)
-            if answer:
-                info = StreamInfo.parse(read_answer(answer, f"restore of {name}", subject, STREAM))
-    finally:
-        if info is None:
-            await js.abort_restore(subject)  # a standalone server cannot run two restores at once
-    return Probed(tuple(seconds), info)
+from .trial import Probed, send_probe
 
 
 async def restore_probe(

@@ -14,6 +14,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import json
+import time
 import typing as t
 
 from ..._base.progress import meter
@@ -24,6 +25,7 @@ from ..._nats.errors import STREAM_OFFLINE, ApiError, PermissionDeniedError, Req
 from ..._nats.hops import chunk_size
 from ..._nats.model import Json, StreamInfo, replicas_of
 from ..._nats.servers import UNTIL_OFFLINE
+from ..._nats.shapes import STREAM, read_answer
 from ..._nats.space import FULL, NO_PEERS, NO_RESOURCES, STALE_STATS, is_stale, lacks_ha_assets, lacks_space
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
@@ -32,7 +34,6 @@ from ..live.single_replica import create_new
 from .checks import check_replicas
 from .consumers import of_clients
 from .permissions import may_restore
-from .probe_restore import send_probe
 from .relax import Requests, may_create, probe_config, relax_after, trial_name
 
 _STREAM_FULL = 10027
@@ -138,6 +139,31 @@ async def try_with_probe(
 def _frees_groups(old: Json, new: Json) -> bool:
     """Whether the deletion of the old stream frees a Raft group on enough servers that can take the new one."""
     return replicas_of(old) >= max(replicas_of(new), 2) and old.get("placement") == new.get("placement")
+
+
+@dataclasses.dataclass(frozen=True)
+class Probed:
+    """`seconds`: until the response to each chunk. `info`: the stream, if the transfer has created it."""
+
+    seconds: tuple[float, ...]
+    info: StreamInfo | None
+
+
+async def send_probe(js: JetStream, config: Json, chunks: t.Iterable[bytes]) -> Probed:
+    """Send one chunk at a time. An empty one ends the transfer, and without that it is aborted. Raises NatsError."""
+    name, seconds, info = config["name"], [], None
+    subject = await js.restore(name, {"config": config, "state": {}}, timeout=js.connection.options.request_timeout)
+    try:
+        for chunk in chunks:
+            began = time.monotonic()
+            answer = (await js.connection.request(subject, chunk)).data
+            seconds.append(time.monotonic() - began)
+            if answer:
+                info = StreamInfo.parse(read_answer(answer, f"restore of {name}", subject, STREAM))
+    finally:
+        if info is None:
+            await js.abort_restore(subject)  # a standalone server cannot run two restores at once
+    return Probed(tuple(seconds), info)
 
 
 async def can_stage(js: JetStream, stream: str, size: int) -> bool | None:
