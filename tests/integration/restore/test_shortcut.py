@@ -383,6 +383,8 @@ def disk_usage(server):
 
 
 def test_a_compressed_stream_stays_compressed(pair, tmp_path):
+    # A real conversion starts with the kernels. This forced one would compile them while the server waits for data.
+    assert accelerated() is not None, "numba is not installed"
     rounds.create_stream(pair[0], "S", compression="s2")
     bulk.publish(pair[0], (f"S.{number % 4}" for number in range(9000)), lambda rng: rng.randbytes(8) * 500)
     compare_both_ways(pair, lost(pair[0], tmp_path / "backup"), tmp_path)
