@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from .case import Fault
 from .excuses import Warned, warnings_of
-from .picture import Picture, as_stored, differences, filters_of, matches
+from .picture import SOURCE, Picture, as_stored, differences, filters_of, matches
 from .system import System
 
 if TYPE_CHECKING:
@@ -59,9 +61,12 @@ class Inspector:
         while self._safety_backups:
             path, before, last = self._safety_backups.pop(0)
             name, kind = last.config["name"], "safety_backup_differs"
-            found = await self.restored(kind, name, "jetstream_stream_restore", path=path)
+            # Without the fence, a schedule that is due would fire, and push other messages out.
+            more = {"config": {"allow_msg_schedules": False}} if last.config.get("allow_msg_schedules") else {}
+            found = await self.restored(kind, name, "jetstream_stream_restore", path=path, **more)
             done = _finished_jobs(last, found, self._last_warnings)
-            require_messages(kind, {seq: one for seq, one in _needed(before, last).items() if seq not in done}, found)
+            needed = _needed(before, last) | _set_back(last, found)
+            require_messages(kind, {seq: one for seq, one in needed.items() if seq not in done}, found)
             wanted = {"subjects": before.config.get("subjects"), "consumers": sorted(last.consumers)}
             if lines := differences("its", wanted, _unfenced(found)):
                 raise Fault(kind, f"{name}: {'; '.join(lines)}")
@@ -82,6 +87,24 @@ def _needed(before: Picture, last: Picture) -> dict:
         for seq, one in last.messages.items()
         if not last.brief(one) and (seq <= before.last_seq or not (one.source[0] or "mirror" in last.config))
     }
+
+
+def _set_back(last: Picture, found: Picture) -> dict:
+    """The last copy from each origin that was rolled back, if its header names the sequence before the new start."""
+    changed = {}
+    for entry in last.config.get("sources") or ():
+        copy = max(
+            (one for one in last.messages.values() if one.source[0] == entry["name"]),
+            default=None,
+            key=attrgetter("seq"),
+        )
+        start = entry.get("opt_start_seq", 0)
+        if copy and 0 < start <= copy.source[1] and copy.seq in found.messages:
+            words = copy.header(SOURCE).split(" ")
+            headers = {**dict(copy.headers), SOURCE: " ".join([words[0], str(start - 1), *words[2:]])}
+            if found.messages[copy.seq].source[1] == start - 1:
+                changed[copy.seq] = replace(copy, headers=tuple(headers.items()))
+    return changed
 
 
 def _finished_jobs(last: Picture, found: Picture, warnings: list[Warned]) -> set[int]:

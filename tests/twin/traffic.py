@@ -68,12 +68,13 @@ class Publisher:
     """Publishes to one stream, and sends its STREAM.UPDATE whenever that fails.
 
     It declares the stream as `old` until the module deletes it, and then as `new`. `redeclared` counts the updates that
-    the server accepted. It is idle until the module sends the request `starts_at`, if that is set.
+    the server accepted. It is idle until the module sends the request `starts_at`, if that is set. It sends
+    no update to a stream that `becomes_mirror`, which would promote that.
     """
 
     def __init__(self, system: System, old: Picture, new: Picture, seed: str, log: list[str]) -> None:
         self.stream, self.writes, self.redeclared = new.config["name"], [], 0
-        self.keys, self.redeclares, self.starts_at = keys_for(new), True, None
+        self.keys, self.redeclares, self.starts_at, self.becomes_mirror = keys_for(new), True, None, False
         self._system, self._seed, self._log = system, seed, log
         self._config, self._new = old.config, new
         self._share = random.Random(seed).choice((0.3, 0.5, 0.7))
@@ -97,6 +98,7 @@ class Publisher:
 
     def note_deletion(self) -> None:
         self._config = self._new.config
+        self.redeclares &= not self.becomes_mirror
         self.writes = [one._replace(to_deleted=True) for one in self.writes]
 
     def messages_in(self, picture: Picture | None) -> dict:

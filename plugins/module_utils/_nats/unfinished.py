@@ -26,7 +26,7 @@ REPLACING = Fence("natsops.replacing", HOLD.prefix)
 MERGING_SET = "natsops.merging_set"
 #: In the copy of a store that is being salvaged: keeps the private server's own messages out of a stream.
 SALVAGING = Fence("natsops.salvaging", HOLD.prefix)
-#: Metadata of a reservation: the name of the stream that it is for.
+#: Metadata of a reservation: the name of the stream that it is for. With `FENCED`, it belongs to a site fence.
 RESERVED = "natsops.reserved"
 #: While an evacuation adds a replica: the number that the stream or consumer had before.
 REPLICAS = "natsops.replicas"
@@ -125,5 +125,5 @@ def being_restored(config: Json) -> str:
     """The name of the stream whose restore is unfinished, according to this configuration; empty if there is none."""
     name = str(config.get("name") or "")
     if is_probe(name):
-        return str((config.get("metadata") or {}).get(RESERVED) or "")
+        return "" if has_note(config, FENCED) else str((config.get("metadata") or {}).get(RESERVED) or "")
     return name if has_note(config, MARKER) or has_note(config, REPLACING.key) else ""

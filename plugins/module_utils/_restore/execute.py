@@ -26,7 +26,7 @@ from .._snapshot.rewrite.small_blocks import Read, with_small_blocks
 from .._snapshot.rewrite.v1_config import with_config
 from .delivery import Delivery
 from .errors import OccupiedError
-from .finalize import finish_stream, notes_on_loss
+from .finalize import drop_evicted, finish_stream, notes_on_loss
 from .job import RestoreJob
 from .live.delete import clear_hidden_stream, delete_leftover, remove_failed_restore
 from .live.marker import RestoreLock, marker_of
@@ -105,9 +105,11 @@ class Execution:
     async def prepare(self) -> None:
         """Do everything that applications do not notice, such as most of the safety backup."""
         js, job, plan = self._js, self._job, self.plan
-        # The reservation of a killed run stays until the stream is back.
+        # The reservation of a killed run or of a site fence stays until the stream is back.
         if plan.name in job.target.reserved:
             job.replaced.reservation.adopt()
+        if job.target.is_fenced(plan.name):
+            await job.replaced.reservation.yield_to_trials(js)
         chained = plan.config.get("sources") and plan.name in job.target.sourced
         later = copying_from(plan.name, job.target.coming) - job.target.changed if chained else set()
         self._delivery = Delivery(js, plan.backup, plan.config, self._held.enter_context(contextlib.ExitStack()), later)
@@ -190,6 +192,7 @@ class Execution:
         self._mirrors = await align_empty_mirrors(js, self._arrived, job.target) if self._is_marked else {}
         await delivery.drop_finished_jobs(self._arrived)
         final = await self._settle_sources()
+        self._arrived = await drop_evicted(js, plan.backup, self._arrived) if self._is_marked else self._arrived
         await job.replaced.reservation.end(js)
         wanted = final if self._is_marked else None
         finished = await finish_stream(

@@ -16,8 +16,8 @@ from .._base.notes import Note
 from .._base.text import count
 from .._base.times import parse_ns
 from .._nats.api import JetStream
-from .._nats.errors import NatsError
-from .._nats.model import Json, StreamInfo
+from .._nats.errors import ApiError, NatsError, PermissionDeniedError
+from .._nats.model import Json, StreamInfo, is_queue
 from .._repository.checks.backup import Backup
 from .._repository.checks.compare import feeds_copy
 from .live.configuration import relaxed_warning, restore_config
@@ -145,3 +145,17 @@ def notes_on_loss(js: JetStream, backup: Backup, config: Json) -> list[Note]:
                 )
             )
     return notes
+
+
+async def drop_evicted(js: JetStream, backup: Backup, info: StreamInfo) -> StreamInfo:
+    """Purge what a restored stream has before the first message of its backup. Returns the stream.
+
+    If the stream changed during a V1 snapshot, a server ignores its index, and finds evicted messages in the blocks.
+    """
+    first = backup.state.first_seq
+    if backup.exact or not (info.state.messages and info.state.first_seq < first) or is_queue(info.config):
+        return info
+    # After a refusal, the comparison names these messages.
+    with contextlib.suppress(ApiError, PermissionDeniedError):
+        await js.call(f"STREAM.PURGE.{info.name}", {"seq": first}, what=f"purge evicted messages from {info.name}")
+    return await js.stream_info(info.name)

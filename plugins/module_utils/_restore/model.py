@@ -12,6 +12,7 @@ import time
 import typing as t
 
 from .._base.notes import Critical, Note
+from .._nats.fence import FENCED
 from .._nats.metadata import MERGED, has_note, without_note
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._nats.unfinished import application_config
@@ -158,6 +159,8 @@ class Target:
     hubs: t.Mapping[str, tuple[StreamInfo, ...]] = dataclasses.field(default_factory=dict)
     #: The account reaches another JetStream, whose streams this user cannot list.
     unlisted_domain: bool = False
+    #: This JetStream has a domain, and reaches no other. So its leafnode links are probably down.
+    isolated: bool = False
     #: The streams that have got opt_start_seq in this run so far, or would have.
     pinned: frozenset[str] = frozenset()
     #: The orphaned replicas that any restore could destroy.
@@ -177,7 +180,15 @@ class Target:
     def may_reserve(self) -> bool:
         """Whether the account has room for the reservations of this run."""
         coming = {str(config.get("name")) for config in self.coming}
-        return has_room(self.account, (info.name for info in self.streams.items), coming)
+        return has_room(self.account, len({*(info.name for info in self.streams.items), *coming}), len(coming))
+
+    def is_fenced(self, name: str) -> bool:
+        """Whether the reservation of a stream belongs to a site fence."""
+        return FENCED in self.reserved.get(name, ())
+
+    def was_interrupted(self, name: str) -> bool:
+        """Whether a stream has the reservation of another restore."""
+        return name in self.reserved and not self.is_fenced(name)
 
 
 class Phase(enum.IntEnum):

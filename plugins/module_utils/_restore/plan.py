@@ -32,6 +32,7 @@ from .live.marker import marker_of
 from .live.reservation import reserved_for
 from .merge.log import kept_creation
 from .model import Action, Choice, Plan, Target, wanted_config
+from .origins.ahead import require_no_rewind
 from .origins.followers import Follower
 from .origins.identity import creation_to_keep, sourcing_streams, with_followers
 from .origins.sources import same_but_starts, sourced
@@ -169,6 +170,8 @@ async def _checked(js: JetStream, job: RestoreJob, plan: Plan) -> Plan:
     checks.check_name(backup, plan.existing, js)
     await checks.check_replicas(config, js, checks.known_members(js, job.backup, target.streams.items))
     checks.check_subjects(config, target.streams.items)
+    if plan.existing is None and not job.replaced.gone:
+        require_no_rewind(js, target, plan.name, backup.up_to)
     plan = dataclasses.replace(plan, choice=await choose_requests(js, job, plan))
     capacity = capacity_for(js, job, plan.existing)
     allow = capacity.allowance(config)

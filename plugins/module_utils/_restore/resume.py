@@ -52,9 +52,10 @@ async def recover(js: JetStream, job: RestoreJob, reservation: Reservation, lock
         return job.with_live(info)
     if info is not None and not marker_of(info):
         # A merge compares for a long time, and nobody may restore the stream meanwhile.
-        if merges or reservation.made or name in job.target.reserved or _interrupted(info):
+        if merges or reservation.made or job.target.was_interrupted(name) or _interrupted(info):
             await lock()
-        if name in job.target.reserved:
+        # A merge records its safety backup in a reservation of its own.
+        if job.target.was_interrupted(name) or (merges and name in job.target.reserved):
             reservation.adopt()
             others = {one: notes for one, notes in job.target.reserved.items() if one != name}
             job = dataclasses.replace(job, target=dataclasses.replace(job.target, reserved=others))
@@ -76,7 +77,7 @@ def notes_on_reopening(job: RestoreJob) -> list[Note]:
             "only its safety backup may have the newest messages."
         )
         return [Note("resumed", text, cause="reservation_unreadable", stream=job.name)]
-    if info is None or marker_of(info) or not (_interrupted(info) or job.name in job.target.reserved):
+    if info is None or marker_of(info) or not (_interrupted(info) or job.target.was_interrupted(job.name)):
         return []
     merging, _since = merging_set(info.config)
     run = f"the merge of backup set {merging}" if merging else "an earlier restore or merge"

@@ -14,6 +14,7 @@ import typing as t
 from .._base.changes import tracker
 from .._base.text import count
 from .._base.threads import in_thread
+from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
 from .._nats.metadata import MARKER, with_note
 from .._nats.model import ConsumerInfo, Json, StreamInfo
@@ -27,9 +28,10 @@ from .._snapshot.errors import FormatError
 from .home import Home, find_home
 from .job import RestoreJob, Slot
 from .live.configuration import before_sealing, without_marker
-from .live.marker import RestoreLock, marker_of
+from .live.marker import RestoreLock, Turn, marker_of
+from .live.reservation import reserve_fenced
 from .live.single_replica import create_new
-from .model import RestoreOptions
+from .model import RestoreOptions, Target
 from .origins.conclusion import conclude
 from .origins.hubs import with_hubs
 from .plan import look_at_target
@@ -51,7 +53,7 @@ async def rolling_back(stream: t.Callable[[], ReplacedStream], slot: Slot | None
     except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
         if isinstance(exc, _ReportedError) or not (stream().gone or stream().old):
             raise
-        ended = asyncio.ensure_future(_FailedReplacement(stream(), exc, slot or asyncio.Lock()).put_back())
+        ended = asyncio.ensure_future(_FailedReplacement(stream(), exc, slot or _turn(stream())).put_back())
         # After a first signal, the old stream is still put back. A second signal ends that too.
         error = await asyncio.shield(ended)
         if stream().backup is None and not error.changed:
@@ -59,6 +61,21 @@ async def rolling_back(stream: t.Callable[[], ReplacedStream], slot: Slot | None
         raise error from exc
     finally:
         await asyncio.shield(_end_reservation(stream()))
+
+
+@contextlib.asynccontextmanager
+async def keeping_site_fence(js: JetStream, target: Target, name: str) -> t.AsyncIterator[None]:
+    """Around `rolling_back`: a stream that still has its site fence afterwards gets that fence's reservation back."""
+    try:
+        yield
+    finally:
+        with contextlib.suppress(NatsError):
+            if target.is_fenced(name) and (info := await js.find_stream(name)):
+                await reserve_fenced(js, info.config)
+
+
+def _turn(replaced: ReplacedStream) -> Turn:
+    return Turn(replaced.session.js, asyncio.Lock(), replaced.options.upload.timeout)
 
 
 async def _end_reservation(replaced: ReplacedStream) -> None:

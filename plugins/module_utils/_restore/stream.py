@@ -24,6 +24,7 @@ from .._repository.local.open_data import require_digest
 from .._repository.results import RestoreResult
 from .expiry import with_expired_consumers
 from .job import RestoreJob, Slot
+from .live.marker import Turn
 from .merge import log
 from .merge.resume import interrupted_backup, unfinished_merges
 from .model import RestoreOptions, Target
@@ -32,7 +33,7 @@ from .origins.hubs import with_hubs
 from .plan import look_at_target
 from .preflight.orphans import orphans_at_risk, refusal_for
 from .preflight.unloaded import refuse_unloadable
-from .rollback import rolling_back
+from .rollback import keeping_site_fence, rolling_back
 from .run import Run
 from .safety_backup import ReplacedStream
 
@@ -56,7 +57,8 @@ async def restore_stream(
         # The origin is recovered from its mirror, which stays and keeps its own consumers.
         backup = dataclasses.replace(backup, fitted=(), redefined=True)
     directory = await in_thread(lambda _stop: options.safety(session.account, options.stream or backup.stream))
-    replaced, turn = deleted or ReplacedStream(session, backup, options), slot or asyncio.Lock()
+    replaced = deleted or ReplacedStream(session, backup, options)
+    turn = Turn(session.js, slot or asyncio.Lock(), options.upload.timeout)
     replaced.continue_with(backup, options)
     account: Target = await session.run(look_at_target) if target is None else target
     if target is None and options.origins:
@@ -114,7 +116,7 @@ async def _after_unfinished_merges(session: Session, job: RestoreJob) -> Restore
         options = dataclasses.replace(job.options, on_conflict="merge", safety_backup=True)
         job = dataclasses.replace(job, options=options, replaced=ReplacedStream(session, backup, options))
     for one in left:
-        await _put_back(session, job, replaced, one)
+        notes += await _put_back(session, job, replaced, one)
     now = await session.run(look_at_target)
     job = dataclasses.replace(job, target=dataclasses.replace(account, streams=now.streams, reserved=now.reserved))
     result = await _restore(session, job)
@@ -131,7 +133,7 @@ async def _restore(session: Session, job: RestoreJob) -> RestoreResult:
     run = Run(session.js, job)
     if job.check:
         return await run.restore()
-    async with rolling_back(lambda: run.replaced, job.slot):
+    async with keeping_site_fence(session.js, job.target, job.name), rolling_back(lambda: run.replaced, job.slot):
         return await run.restore()
 
 
@@ -147,8 +149,11 @@ def _note_on(replaced: ReplacedStream, left: safety.Note) -> Note:
     )
 
 
-async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream, left: safety.Note) -> None:
-    """Give a stream what it had before an unfinished merge. An application may have created it again since."""
+async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream, left: safety.Note) -> tuple[Note, ...]:
+    """Give a stream what it had before an unfinished merge, and return the warnings about work that comes again.
+
+    An application may have created the stream again since, or an unrecorded rollback may have put it back.
+    """
     kept = ("temp_path", "settle_timeout", "upload", "safety_path", "storage", "allow_data_loss", "repository")
     # A new cluster can be smaller, or have other tags.
     placed = ("replicas", "placement", "drop_unsupported") if _is_new_cluster(job) else ()
@@ -163,7 +168,7 @@ async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream,
         if backup.manifest and job.name in job.target.reserved:
             options = dataclasses.replace(options, config=temporary_changes(backup.manifest.site_config))
         own = ReplacedStream(session, backup, options)
-        await _restore(session, dataclasses.replace(job, backup=backup, options=options, replaced=own))
+        done = await _restore(session, dataclasses.replace(job, backup=backup, options=options, replaced=own))
     except WorkError as exc:
         raise RestoreError(
             f"Cannot restore stream {replaced.stream} from the safety backup of an unfinished merge: {exc.message} To "
@@ -173,3 +178,4 @@ async def _put_back(session: Session, job: RestoreJob, replaced: ReplacedStream,
             values=exc.values,
         ) from exc
     await to_its_end(lambda _stop: replaced.directory.end(left, safety.PUT_BACK))
+    return tuple(one for one in done.warnings if one.kind == "messages_redelivered")

@@ -10,7 +10,7 @@ import asyncio
 import dataclasses
 import typing as t
 
-from .._base.times import ZERO, now
+from .._base.times import ZERO, now, parse_ns
 from .._nats.api import JetStream
 from .._nats.errors import NatsError, OptionsError, RequestTimeoutError, or_none
 from .._nats.fence import is_fenced, unfenced_config, unfenced_consumer
@@ -63,7 +63,18 @@ class Member:
     @property
     def promoted(self) -> bool:
         """Whether it takes messages of its own. An entry about an earlier promotion does not count."""
-        return self.promotion is not None and self.info is not None and not self.mirror and not self.half_restored
+        return self._past_fencing and self.info is not None and not self.mirror and not self.half_restored
+
+    @property
+    def promoted_by_client(self) -> bool:
+        """Whether an application's STREAM.UPDATE has ended the mirror, as it can from nats-server 2.12 on."""
+        if self.info is None or self.record is None or self.mirror or self._past_fencing:
+            return False
+        return parse_ns(self.info.created) <= parse_ns(self.record.seen)
+
+    @property
+    def _past_fencing(self) -> bool:
+        return self.promotion is not None and self.promotion.state != "fencing"
 
     @property
     def handed_back(self) -> bool:

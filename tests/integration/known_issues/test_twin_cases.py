@@ -22,15 +22,6 @@ def replay(name, symptom):
 @pytest.mark.xfail(
     strict=True,
     raises=Fault,
-    reason="After a rollback of its origin, the safety backup of a sourcing stream has the earlier source position.",
-)
-def test_the_safety_backup_of_a_sourcing_stream():
-    replay("rolled-back-origin", "Nats-Stream-Source")
-
-
-@pytest.mark.xfail(
-    strict=True,
-    raises=Fault,
     reason="The merge of a recreated sourcing stream can warn of an `unseen_follower` that does not exist.",
 )
 def test_the_merge_of_a_recreated_sourcing_stream():
@@ -49,41 +40,6 @@ def test_the_merge_of_a_sourcing_bucket():
 )
 def test_the_merge_of_a_recreated_interest_stream():
     replay("recreated-interest-stream", "position_unproven")
-
-
-@pytest.mark.xfail(
-    strict=True,
-    raises=Fault,
-    reason="Before 2.15, a switchover or failback takes no safety backup of a memory stream that it deletes.",
-)
-@pytest.mark.parametrize("verb", ["switchover", "failback"])
-def test_the_demotion_of_a_memory_stream(verb):
-    replay(f"{verb}-in-memory", "was deleted with the messages")
-
-
-@pytest.mark.xfail(
-    strict=True, raises=Fault, reason="The safety backup of a failback can lack a message of a stream with a schedule."
-)
-def test_the_failback_of_a_stream_with_a_schedule():
-    replay("failback-with-schedule", "nothing instead of")
-
-
-@pytest.mark.xfail(
-    strict=True,
-    raises=Fault,
-    reason="If a failover cannot fence a sourcing bucket, its rerun can miss the messages accepted since.",
-)
-def test_a_failover_that_cannot_fence_a_sourcing_bucket():
-    replay("unfenced-sourcing-bucket", "new messages")
-
-
-@pytest.mark.xfail(
-    strict=True,
-    raises=Fault,
-    reason="A point-in-time restore of a queue can drop jobs that reached `max_deliver` before a partial purge.",
-)
-def test_a_point_in_time_after_a_partial_purge():
-    replay("moment-after-partial-purge", "which was there")
 
 
 @pytest.mark.xfail(

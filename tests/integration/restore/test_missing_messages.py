@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 import time
+from pathlib import Path
 
 import pytest
 
@@ -330,3 +331,10 @@ def test_a_long_list_of_missing_messages_is_counted(server, path):
     rounds.backup_stream(server, path, "S")
     rounds.ask(server, "STREAM.PURGE.S", {"keep": 7})
     assert re.search(r"\b29,993 backed-up messages .*\(sequences 1-", conflict(server, path))
+
+
+def test_evicted_messages_of_a_v1_snapshot_do_not_return(make_server) -> None:
+    """`test_stream_in_motion` took this backup. Its blocks still have message 831, and the server ignores its index."""
+    server = make_server(version="2.12.15")
+    rounds.restore_stream(server, Path(__file__).parent / "fixtures" / "trimmed-during-snapshot")
+    assert oracle.fetch(server, "MOVING")[0].seq == 832

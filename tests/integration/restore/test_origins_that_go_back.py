@@ -291,3 +291,25 @@ def test_an_origin_in_another_domain_is_not_taken_for_a_local_stream(server_vers
         rounds.wait_messages(sites.standby, "COPY", 3)
         again = rounds.restore_account(getattr(sites, through), tmp_path / "APP", domain="B")
         assert set(rounds.statuses(again).values()) == {"unchanged"}
+
+
+@pytest.mark.parametrize("elsewhere", [False, True], ids=["beside it", "in another domain"])
+def test_a_lost_origin_is_not_restored_if_that_destroys_its_mirror(tmp_path: Path, elsewhere: bool) -> None:
+    """Before 2.12.9, an R1 mirror takes on the last sequence of a shorter origin."""
+    with Sites("2.11.17") as sites:
+        home, other = sites.origin, sites.standby if elsewhere else sites.origin
+        create(home, "S")
+        mirror = {"name": "S", **({"external": {"api": "$JS.A.API"}} if elsewhere else {})}
+        oracle.ask(other, "STREAM.CREATE.COPY", {"name": "COPY", "mirror": mirror})
+        publish(home, "S.a", "old", 1)
+        rounds.backup_stream(home, tmp_path / "S", "S")
+        publish(home, "S.a", "new", 1)
+        rounds.wait_messages(other, "COPY", 2)
+        rounds.delete(home, ["S"])
+        for check in (True, False):
+            assert rounds.restore_stream(home, tmp_path / "S", ok=False, check=check)["error"] == "would_lose_messages"
+        rounds.backup_stream(other, tmp_path / "COPY", "COPY")
+        rounds.restore_stream(home, tmp_path / "COPY", stream="S", config={"mirror": None, "subjects": ["S.>"]})
+        publish(home, "S.a", "newest", 1)
+        rounds.wait_messages(other, "COPY", 3, 90)
+        assert texts(other, "COPY") == ["old 0", "new 0", "newest 0"]

@@ -276,3 +276,38 @@ def test_a_merge_does_not_copy_an_overwritten_value_again(
     rounds.publish(server, "ORIGIN.c", b"1")
     rounds.wait_messages(server, "COPY", 3)
     assert [one.seq for one in oracle.dump(server, "COPY")] == [1, 3, 4]
+
+
+@pytest.mark.min_server("2.15.4")
+@pytest.mark.parametrize("how", ["fail", "replace"])
+def test_a_hub_that_is_disconnected(server_version: str, tmp_path: Path, how: str) -> None:
+    """A live origin can keep its identity. That of a lost one would make a hub which is ahead skip new messages."""
+    with Sites(server_version) as sites:
+        scene = Scene(sites.origin, sites.standby)
+        sites.standby.stop()
+        options = lose_origin(scene, tmp_path / "APP", how)
+        result = rounds.restore_account(sites.origin, tmp_path / "APP", **options)
+        assert causes(result) == [("ORIGIN", "unseen_follower")] * (how == "fail")
+        sites.standby.start()
+        sites.wait_joined()
+        if how == "fail":
+            rounds.wait_messages(sites.standby, "COPY", 20)
+        else:
+            scene.publish(1)
+
+
+@pytest.mark.min_server("2.15.4")
+def test_a_rollback_of_both_streams_is_undone_without_duplicates(make_server: MakeServer, tmp_path: Path) -> None:
+    """The safety backup of COPY is taken when its source has started again at the end of the restored origin."""
+    scene = Scene(server := make_server())
+    rounds.backup_account(server, tmp_path / "APP")
+    scene.publish(3)
+    saved = []
+    for name in ("ORIGIN", "COPY"):
+        saved.append(rounds.restore_stream(server, tmp_path / "APP" / name, on_conflict="replace")["safety_backup"])
+        wait_for(lambda: oracle.stream_info(server, "COPY")["sources"][0].get("seq") != 13, 60, "the new start")
+    rounds.delete_all(server)
+    for one in saved:
+        rounds.restore_stream(server, Path(one["path"]))
+    scene.restart()
+    scene.publish(1)

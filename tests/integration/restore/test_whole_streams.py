@@ -181,6 +181,20 @@ def test_a_job_that_reached_max_deliver_before_a_partial_purge_is_restored(scene
     stays(scene, "Q", "worker", [2])
 
 
+def test_a_replicated_queue_keeps_such_a_job(make_cluster, tmp_path):
+    scene = Scene(make_cluster(), tmp_path)
+    scene.create("Q", retention="workqueue")
+    scene.consumer("Q", "worker", max_deliver=2)
+    scene.publish("Q.a", 1, 2, 3)
+    scene.work("Q", "worker", fail=[2])
+    scene.publish("Q.b", 4)
+    scene.ask("STREAM.PURGE.Q", {"filter": "Q.b"})
+    scene.holds("Q", [2])
+    scene.back_up("Q")
+    assert not rounds.warned(scene.restore("Q"), "messages_gone")
+    scene.holds("Q", [2])
+
+
 @SLOW
 @pytest.mark.parametrize(("retention", "mode"), [("workqueue", "incremental"), ("interest", "full")])
 def test_jobs_that_are_acknowledged_during_a_backup_do_not_stay(scene, retention, mode):

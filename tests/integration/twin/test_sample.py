@@ -136,6 +136,23 @@ def test_a_promotion_keeps_the_source_sequence_of_the_last_message_before_a_dele
     require_equal_twins("source-behind-deleted-tail")
 
 
+@pytest.mark.parametrize("name", ["switchover-in-memory", "failback-in-memory", "failback-with-schedule"])
+def test_the_old_site_gets_a_complete_safety_backup(name):
+    require_equal_twins(name)
+
+
+def test_an_application_cannot_lift_the_fence_of_a_sourcing_bucket():
+    require_equal_twins("unfenced-sourcing-bucket")
+
+
+def test_the_safety_backup_of_a_stream_whose_origin_was_rolled_back():
+    require_equal_twins("rolled-back-origin")
+
+
+def test_a_point_in_time_has_a_job_that_reached_max_deliver_before_a_partial_purge():
+    require_equal_twins("moment-after-partial-purge")
+
+
 def require_equal_twins(name, **changes):
     path = Path(__file__).with_name("cases") / f"{name}.json"
     case = Case.load(path, **changes)

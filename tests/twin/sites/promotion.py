@@ -70,8 +70,8 @@ def _publisher(twins, old, names, *, dead):
     """The clients of a dead site reconnect to the other. After a deleted tail, `_renumber` needs the mirror's end."""
     names = [name for name in names if not dead or old[name].last_seq in old[name].messages]
     if publisher := twins.publisher(names, twins.second.system.other if dead else None):
-        # See known_issues/test_redeclared_site_stream.py. An update on a living site ends most cases in a split brain.
-        publisher.redeclares = not dead and twins.case.traffic % 3 == 0
+        # An update on the standby site would promote its mirror: see site/test_redeclared_streams.py.
+        publisher.redeclares = not dead
     return publisher
 
 

@@ -80,7 +80,9 @@ class SiteTwins(Twins):
 
     def publisher(self, names, system=None):
         """Not for an origin: the judge of a move takes each new message in a copy for a duplicate."""
-        return super().publisher(self.uncopied(names), system)
+        if publisher := super().publisher(self.uncopied(names), system):
+            publisher.becomes_mirror = True
+        return publisher
 
     def begin_move(self):
         """Each move has to name its own differences. Only a header that was set back stays so."""

@@ -79,7 +79,7 @@ def _publisher(twins, names, live):
     behind = {name for name in twins.with_copies(twins.reborn) if origins(live[name].config)}
     publisher = twins.recovery_publisher(set(names) - behind, live)
     if publisher and line_of(twins.case.version) >= (2, 15):
-        # See known_issues/test_redeclared_sourcing_stream.py.
+        # Server bug `origin_gets_new_identity`: an update would remove the start that prevents duplicates.
         publisher.redeclares = not origins(live[publisher.stream].config)
     return publisher
 

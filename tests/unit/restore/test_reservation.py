@@ -37,7 +37,7 @@ def test_subjects_of_publishers_are_taken_only_if_there_are_no_others(subjects: 
     ],
 )
 def test_reservations_leave_room_for_the_restored_streams(account: dict[str, Any], room: bool) -> None:
-    assert reservation.has_room(account, ["A", "B"], {"B", "C"}) is room
+    assert reservation.has_room(account, 3, 2) is room
 
 
 @pytest.mark.parametrize(("name", "stream"), [(probe_name("A"), "A"), ("COPY", "")])

@@ -144,8 +144,10 @@ def completed(
     _find_starts(snapshot, [one for one in everyone if one.start_unknown], stop)
     if is_queue(backup.config):
         end = max((one.passed for one in everyone if one.suspect), default=0)
-        current = snapshot.knows_deleted and not from_moment and _deletes_on_ack(backup, everyone)
-        _find_given_up(_messages(snapshot, end, stop), everyone, current=current)
+        current = snapshot.knows_deleted and _deletes_on_ack(backup, everyone)
+        # Right after a full backup, the consumers have no records. The next backup shows what the queue has kept.
+        later = None if from_moment or getattr(snapshot, "exact", True) else getattr(snapshot, "last", None)
+        _find_given_up(_messages(snapshot, end, stop), everyone, current=current, kept=later.held if later else ())
     return tuple(one.result() for one in inside), tuple(one.result() for one in outside)
 
 
@@ -160,10 +162,12 @@ def _redefined(snapshot: Snapshot, records: t.Mapping[str, ConsumerRecord]) -> l
 
 
 def _deletes_on_ack(backup: Backup, consumers: t.Sequence[_Candidate]) -> bool:
-    """Whether the queue deletes a message as soon as these consumers have acknowledged it."""
+    """Whether the queue deletes a message once these consumers have acknowledged it.
+
+    Replicas first agree on that. A job that they had not deleted when it was read is kept, which loses nothing.
+    """
     return (
-        replicas_of(backup.config) == 1
-        and not backup.redefined
+        not backup.redefined
         and len(consumers) >= backup.state.consumer_count
         and all(one.consumer.config.get("ack_policy") == "explicit" for one in consumers)
     )
@@ -275,7 +279,7 @@ class _Candidate:
         """
         if self.whole:
             # Its lists are newer than the messages: it has acknowledged those that it passed during the snapshot.
-            if not held and sequence <= self.listed and (unacked or self.most != 0):
+            if unacked or (not held and sequence <= self.listed and self.most != 0):
                 self.certain.append(sequence)
         elif self.named is not None and sequence in self.named:
             self.certain.append(sequence)
@@ -318,9 +322,16 @@ class _Candidate:
 
 
 def _find_given_up(
-    messages: t.Iterable[Message | StoredMessage], everyone: t.Sequence[_Candidate], *, current: bool = False
+    messages: t.Iterable[Message | StoredMessage],
+    everyone: t.Sequence[_Candidate],
+    *,
+    current: bool = False,
+    kept: t.Container[int] = (),
 ) -> None:
-    """`current`: `messages` has none that all consumers had acknowledged when they were listed."""
+    """`current`: `messages` has none that all consumers had acknowledged when they were listed.
+
+    `kept`: the messages that the queue still had at a later backup.
+    """
 
     @functools.lru_cache(maxsize=_MOST_REMEMBERED)
     def readers(subject: str) -> list[_Candidate]:
@@ -336,7 +347,8 @@ def _find_given_up(
         ]
         held = len(passed) < len(readers(message.subject))
         # If a consumer still counts such messages, its count says whose they are.
-        unacked = current and not held and all(sequence <= one.listed and one.most == 0 for one in passed)
+        stayed = sequence in kept or all(sequence <= one.listed and one.most == 0 for one in passed)
+        unacked = current and not held and stayed
         for one in passed:
             if one.suspect:
                 one.look_at(sequence, held=held, unacked=unacked)

@@ -5,7 +5,8 @@
 """Marks a stream while it is restored, and shows whether the run that restores it is still alive.
 
 The mark is a subject in the stream's metadata. A run answers on it as long as it lives. All runs that restore the same
-stream use the same subject, so a later run recognizes what an earlier one left.
+stream use the same subject, so a later run recognizes what an earlier one left. Runs take turns on a server in the
+same way.
 """
 
 from __future__ import annotations
@@ -13,9 +14,12 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hashlib
+import random
 import typing as t
 import uuid
 
+from ..._base.progress import meter
+from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, NoRespondersError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import StreamInfo
@@ -69,11 +73,12 @@ class RestoreLock:
     async def __aenter__(self) -> RestoreLock:
         connection = self._js.connection
         self._subscription = await connection.subscribe(
-            self.marker, self._answer, lasting=True, check=self._require_free
+            self.marker, self._answer, lasting=True, check=self.require_free
         )
         return self
 
-    async def _require_free(self) -> None:
+    async def require_free(self) -> None:
+        """Raise LockedError if another run has the lock."""
         if await _ask(self._js, self.marker):
             raise _locked(self._stream)
 
@@ -88,6 +93,49 @@ class RestoreLock:
     async def others(self, timeout: float = 1.0) -> bool:
         """Whether another run has the lock too, because both began at the same moment. Waits `timeout` if none has."""
         return bool(await _ask(self._js, self.marker, self._id, timeout=timeout))
+
+
+class Turn:
+    """A run's `slot` for a transfer. Where concurrent restores can crash a server, other runs wait for it too.
+
+    The crash is a race on the streams of one account, so runs of other accounts need not wait.
+    """
+
+    def __init__(self, js: JetStream, slot: t.AsyncContextManager[t.Any], timeout: float) -> None:
+        self._js, self._slot, self._timeout = js, slot, timeout
+        self._held = contextlib.AsyncExitStack()
+
+    async def __aenter__(self) -> None:
+        js = self._js
+        async with contextlib.AsyncExitStack() as held:
+            await held.enter_async_context(self._slot)
+            if js.line.parallel_restores(js.has_peers) == 1:
+                await self._wait(held)
+            self._held = held.pop_all()
+
+    async def __aexit__(self, *exc_info: object) -> None:
+        await self._held.aclose()
+
+    async def _wait(self, held: contextlib.AsyncExitStack) -> None:
+        js, deadline = self._js, Deadline(self._timeout)
+        # No stream has a space in its name. Requests cross leafnodes, so the name also has the domain.
+        lock = RestoreLock(js, f"any in {js.own_domain}")
+        while True:
+            try:
+                if await js.connection.subscriptions.has_spare(2):
+                    await held.enter_async_context(lock)
+                else:
+                    await lock.require_free()
+                return
+            except LockedError:
+                if not deadline.left:
+                    raise LockedError(
+                        f"Another run has been restoring streams for over {self._timeout:g} s, and concurrent restores "
+                        "can crash this server. Wait for it to finish, then run again."
+                    ) from None
+            with meter.waiting("Waiting for another run's restore"):
+                # Runs that wait must not all ask at the same moment.
+                await deadline.pause(random.uniform(0.05, 0.5))  # noqa: S311
 
 
 def seconds_until_dropped(js: JetStream) -> float:

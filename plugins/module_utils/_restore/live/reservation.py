@@ -7,6 +7,8 @@
 No request reserves the name of a stream. But servers refuse to create or update a stream whose subjects overlap with
 those of another one. So an empty stream takes a part of the subjects for that time. The restore is not refused, since
 it comes without the stream's own subjects.
+
+The reservation of a site fence outlasts its run. It ends when the fence is lifted, or the stream is replaced.
 """
 
 from __future__ import annotations
@@ -16,12 +18,13 @@ import typing as t
 
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.fence import FENCED, is_fenced
 from ..._nats.metadata import has_note
 from ..._nats.model import Json, StreamInfo
 from ..._nats.own_subjects import spellings
 from ..._nats.pages import read_names
 from ..._nats.unfinished import RESERVED, application_config
-from ..preflight.relax import may_create, probe_name
+from ..preflight.relax import may_create, probe_name, trial_name
 from ..preflight.trial import require_leader
 from .delete import delete_probe
 
@@ -52,9 +55,9 @@ def reserved_for(info: StreamInfo) -> str:
     return name if name and info.name == probe_name(name) else ""
 
 
-def has_room(account: Json, present: t.Iterable[str], coming: t.Collection[str]) -> bool:
-    """Whether reservations leave enough of the account's `max_streams` for the streams that a run restores."""
-    need = len({*present, *coming}) + min(max(len(coming), _FEWEST), _MOST)
+def has_room(account: Json, streams: int, replaced: int = 0) -> bool:
+    """Whether `max_streams` allows so many `streams`, and the temporary ones of a run that replaces some of them."""
+    need = streams + min(max(replaced, _FEWEST), _MOST)
     limits = (one.get("limits") or {} for one in (account, *(account.get("tiers") or {}).values()))
     return not any(0 < int(one.get("max_streams") or 0) < need for one in limits)
 
@@ -80,6 +83,11 @@ class Reservation:
     def adopt(self) -> None:
         """Take over the reservation of a killed run."""
         self.made = True
+
+    async def yield_to_trials(self, js: JetStream) -> None:
+        """End it if this user may create no trial stream of another name."""
+        if trial_name(js, self._stream) == self.name:
+            await self.end(js)
 
     async def make(self, js: JetStream, old: Json, new: Json, *, needs_leader: bool = True) -> None:
         """Reserve the subjects of the configuration `old`, where `new` would be placed. Ignores a refusal.
@@ -119,6 +127,19 @@ class Reservation:
             if self.name in await read_names(js, "STREAM.NAMES", "streams", "stream names"):
                 raise
         self.made = False
+
+
+async def reserve_fenced(js: JetStream, config: Json) -> bool:
+    """Reserve the subjects of a stream with a site fence. Returns false if an application can still lift the fence."""
+    reservation = Reservation(config["name"])
+    if not is_fenced({**config, "sources": None}) or not reserved_subjects(subjects_at_stake(config, {})):
+        return True
+    with contextlib.suppress(PermissionDeniedError, RequestTimeoutError):
+        if (found := await js.find_stream(reservation.name)) and reserved_for(found):
+            return True
+    reservation.notes = {FENCED: "yes", DISPOSABLE: "yes"}
+    await reservation.make(js, config, config, needs_leader=False)
+    return reservation.made
 
 
 async def end_reservation(js: JetStream, name: str, *, only_disposable: bool = False) -> None:

@@ -27,6 +27,7 @@ from ..._repository.local.merge_log import MergeRecord, place_of
 from ..._repository.manifest import Manifest
 from ..._snapshot.ranges import Ranges
 from ..job import RestoreJob
+from ..origins.starts import notes_on_update
 from ..safety_backup import ReplacedStream
 from .log import as_partial_restore, with_result
 from .resume import MERGING, set_of
@@ -110,6 +111,7 @@ class MergedStream(ReplacedStream):
         if compare.config_differences(t.cast("StreamInfo", self.old).config, unfenced(now.config)):
             why = "another client changed its configuration during this run"
             raise self._refusal(why, "Inspect the stream", "changed_meanwhile")
+        self.notes += notes_on_update(t.cast("StreamInfo", self.old).config, now.config)
 
     def note_merge(self, sending: RestoreJob, record: MergeRecord) -> None:
         """The merged snapshot is complete, and `sending` restores it. `record`: for the merge log, without its time."""

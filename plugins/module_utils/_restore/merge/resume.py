@@ -141,6 +141,11 @@ def _ended(note: safety.Note, info: StreamInfo | None) -> str:
     if info is None or marker_of(info):
         return ""
     if note.phase == safety.MERGING:
-        return safety.KEPT if info.created == note.created and info.last_seq >= note.lost.get("last_seq", 0) else ""
+        last_seq = note.lost.get("last_seq", 0)
+        if info.created == note.created:
+            return safety.KEPT if info.last_seq >= last_seq else ""
+        # The rollback could not be recorded. Only a restored stream is younger than its last message.
+        restored = info.last_seq == last_seq and 0 < time_ns(info.state.last_ts) < time_ns(info.created)
+        return safety.PUT_BACK if restored else ""
     whole = info.last_seq >= note.lost.get("merged_seq", 0) and DIFFERED not in (info.config.get("metadata") or {})
     return safety.REPLACED if whole else ""

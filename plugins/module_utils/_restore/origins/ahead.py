@@ -13,12 +13,14 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.notes import Note
+from ..._base.text import sequences
 from ..._base.times import parse_ns
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StoredMessage, StreamInfo, is_local
+from ..._repository.errors import RestoreError
 from ..._repository.manifest import source_key
 from ..._snapshot.sources import parse_source
-from .followers import last_copied_live
+from .followers import Target, last_copied_live, reads_here
 from .sources import entries
 
 # How many sequences after the backup's last one to compare.
@@ -83,6 +85,22 @@ def notes_on_lead(js: JetStream, info: StreamInfo, last: int, gone_back: t.Mappi
             sequences=(end + 1, last),
         )
     ]
+
+
+def require_no_rewind(js: JetStream, target: Target, name: str, last: int) -> None:
+    """Raise RestoreError if the return of a lost origin, up to sequence `last`, destroys messages of its mirror."""
+    for api, streams in {"": target.streams.items, **target.hubs}.items():
+        for info in streams:
+            mirror = info.config.get("mirror") or {}
+            ahead = mirror.get("name") == name and reads_here(js, mirror, api) and info.last_seq > last
+            if ahead and js.line_of(info).rewinds(info.config):
+                raise RestoreError(
+                    f"Cannot restore stream {name}: its mirror {info.name}{f' at {api}' if api else ''} has the only "
+                    f"copy of {sequences([(last + 1, info.last_seq)])}, and nats-server {js.line_of(info)} would roll "
+                    f"the mirror back. Nothing was changed. Back up {info.name}, and restore that backup as {name}. "
+                    "Or delete the mirror to give these messages up.",
+                    error="would_lose_messages",
+                )
 
 
 def _ahead(name: str, end: int, copied: int) -> str:

@@ -51,11 +51,13 @@ async def _release(
     owners = [one for one in names if one in found and (left or found[one].changed)]
     if not (owners and session.js.line.source_identity):
         return
+    pinned = [note for one in dict.fromkeys(owners) for note in found[one].pinned if note.stream == name]
+    refused = {note.origin for one in owners for note in found[one].warnings if note.cause == "source_update_refused"}
+    started = [note.origin for note in pinned if note.origin not in refused]
     try:
-        notes = await session.run(lambda js: release_starts(js, api, name, timeout))
+        notes = await session.run(lambda js: release_starts(js, api, name, timeout, started))
     except NatsError:
-        # The note in its metadata stays for the next run.
-        notes = [note for one in dict.fromkeys(owners) for note in found[one].pinned if note.stream == name]
+        notes = pinned  # the note in its metadata stays for the next run
     for note in notes:
         result = found[note.origin if note.origin in owners else owners[0]]
         found[result.stream] = dataclasses.replace(result, warnings=(*result.warnings, note))

@@ -29,11 +29,12 @@ _ABANDONED = 12.0
 
 async def with_hubs(js: JetStream, target: Target) -> Target:
     """The target with the streams of other domains that copy from it, as far as this user can list them."""
-    if not (js.domain and js.line.source_identity):
+    if not (js.domain and (js.line.source_identity or js.line.rewinds({"mirror": True}))):
         return target
     hubs: dict[str, tuple[StreamInfo, ...]] = {}
     sourced = set(target.sourced)
     unlisted = set(await ping(js.connection, None)) - {js.domain}
+    isolated = not unlisted
     for domain in sorted(unlisted - {""}):
         api = f"$JS.{domain}.API"
         with contextlib.suppress(*UNSEEN):
@@ -43,7 +44,11 @@ async def with_hubs(js: JetStream, target: Target) -> Target:
                     hubs[api] = (*hubs.get(api, ()), info)
                     sourced |= set() if info.config.get("mirror") else names
             unlisted.remove(domain)
-    return dataclasses.replace(target, hubs=hubs, sourced=frozenset(sourced), unlisted_domain=bool(unlisted))
+    if not js.line.source_identity:
+        return dataclasses.replace(target, hubs=hubs)
+    return dataclasses.replace(
+        target, hubs=hubs, sourced=frozenset(sourced), unlisted_domain=bool(unlisted), isolated=isolated
+    )
 
 
 def may_have_unseen_copies(js: JetStream, target: Target) -> bool:

@@ -14,7 +14,7 @@ import typing as t
 
 from ..._base.notes import Note
 from ..._nats.api import JetStream
-from ..._nats.model import Json, is_queue
+from ..._nats.model import Json, StreamInfo, is_queue
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import keeps_position
 from ..._repository.manifest import name_hash
@@ -53,7 +53,7 @@ def creation_to_keep(
         return ""  # only a new identity makes a follower go back
     known = {copied.identity for one in followers for copied in one.copied.values()}
     if not known:
-        return live if may_have_unseen_copies(js, job.target) else ""
+        return live if job.target.isolated or may_have_unseen_copies(js, job.target) else ""
     manifest = job.backup.manifest
     backed_up = manifest.created if manifest and manifest.stream == job.name else ""
     return next((one for one in (live, backed_up) if one and known <= {name_hash(one), "", SOME}), "")
@@ -67,12 +67,13 @@ async def with_followers(js: JetStream, job: RestoreJob, plan: Plan, followers: 
         if (starts := needed_starts(plan, one))
     ]
     plan, old = plan.with_result(pinned=tuple(pinned)), plan.existing
-    if old is None or old.created == plan.created or is_queue(plan.config) or not js.line.source_identity:
+    if (old is not None and old.created == plan.created) or is_queue(plan.config) or not js.line.source_identity:
         return plan
-    if not (plan.backup.up_to and job.options.unseen_followers and await has_unseen_copies(js, job.target)):
+    if not (plan.backup.up_to and job.options.unseen_followers and await _may_be_copied(js, job, old)):
         return plan
+    why = "no other JetStream domain responds" if job.target.isolated else "this user cannot see them"
     text = (
-        f"stream {plan.name}: this user cannot list all streams that may source from it. Any such stream will "
+        f"stream {plan.name}: cannot list all streams that may source from it: {why}. Any such stream will "
         "source all messages again. To prevent duplicates, stop the publishers before the restore and let the "
         f"sourcing stream catch up. Then set opt_start_seq on its source to {plan.backup.up_to + 1}."
     )
@@ -85,3 +86,10 @@ async def with_followers(js: JetStream, job: RestoreJob, plan: Plan, followers: 
         sequences=(1, plan.backup.up_to),
     )
     return plan.with_result(note)
+
+
+async def _may_be_copied(js: JetStream, job: RestoreJob, old: StreamInfo | None) -> bool:
+    """Whether a stream that the run cannot see may source from this one. A lost origin has no consumers to count."""
+    if old is None:
+        return job.name == job.backup.stream and (job.target.isolated or job.target.unlisted_domain)
+    return job.target.isolated or await has_unseen_copies(js, job.target)

@@ -226,6 +226,10 @@ async def _position(
                 new = await api.message(origin.name, end + 1, next_of=">", payload=False)
                 end = new.sequence - 1 if new else origin.last_seq
             found = dataclasses.replace(found, seq=min(found.seq, end))
+        if kept is not None and 0 < recorded < kept.copied.sequence:
+            # The origin had been rolled back. If that is undone, it has the messages of the last copies again.
+            end = await last_until(api, origin, kept.time_ns)
+            found = dataclasses.replace(found, seq=max(found.seq, min(kept.copied.sequence, end)))
         if kept is not None and found.is_outdated and (had := kept.copied.sequence) < found.seq:
             taken = await _after_so_many(api, origin, filters_of(source), had, found.seq, 1)
             found = dataclasses.replace(found, only_skipped=taken == had)

@@ -78,6 +78,21 @@ def _knows_origin(follower: Follower, key: str) -> bool:
     return connected or bool(follower.copied[key].identity)
 
 
+def note_on_update(stream: str, origin: str) -> Note:
+    """The warning about a stream whose start an application has removed, together with its note."""
+    text = (
+        f"stream {stream}: another client updated it during this run, which removed opt_start_seq from source "
+        f"{origin}. Messages of {origin} may be sourced twice. Compare their Nats-Stream-Source headers to find them."
+    )
+    return Note("duplicates_possible", text, cause="start_removed", stream=stream, origin=origin)
+
+
+def notes_on_update(before: Json, now: Json) -> list[Note]:
+    """`note_on_update` for each source with a temporary start, if that has gone since `before`."""
+    keys = () if has_note(now, STARTS) else _declared(before)
+    return [note_on_update(now["name"], one["name"]) for one in before.get("sources") or () if source_key(one) in keys]
+
+
 async def skip_copied(
     js: JetStream, origin: str, followers: t.Iterable[Follower], plan: Plan | None = None
 ) -> list[Note]:
@@ -88,9 +103,10 @@ async def skip_copied(
     warnings = []
     for follower in followers if js.line.source_identity else ():
         name, config = follower.info.name, follower.info.config
-        changed, changes = with_starts(config, needed_starts(plan, follower))
+        changed, changes = with_starts(config, starts := needed_starts(plan, follower))
         try:
-            if changes:
+            # Also without a change, the note shows later whether an application has updated the stream.
+            if changes or (plan and starts):
                 await _api(js, follower.api).update_stream(_noted(changed, config) if plan else changed)
         except UNSEEN as exc:
             if not (follower.api or isinstance(exc, (ApiError, PermissionDeniedError))):
@@ -211,15 +227,16 @@ def _declared(config: Json) -> dict[str, Json]:
         return {}
 
 
-async def release_starts(js: JetStream, prefix: str, name: str, timeout: float) -> list[Note]:
+async def release_starts(js: JetStream, prefix: str, name: str, timeout: float, origins: t.Iterable[str]) -> list[Note]:
     """Give the sources of a stream their declared starts back where that is safe, and warn about the others.
 
-    Call it after its origins are restored. `prefix`: as in `Follower`. Raises NatsError.
+    Call it after its origins are restored. `prefix`: as in `Follower`. `origins`: those for which this run has set a
+    start. Raises NatsError.
     """
     api, began = _api(js, prefix), time.monotonic()
     info = await api.find_stream(name)
     if info is None or not has_note(info.config, STARTS):
-        return []
+        return [note_on_update(name, origin) for origin in origins] if info else []
     declared, expected = _declared(info.config), set()
     for source in [one for one in info.config.get("sources") or () if source_key(one) in declared]:
         origin = await js.find_stream(source["name"])

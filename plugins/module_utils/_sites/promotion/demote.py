@@ -15,6 +15,7 @@ import json
 import os
 import typing as t
 
+from ..._backup.preflight import lacks_snapshots
 from ..._base import shapes as s
 from ..._base.changes import tracker
 from ..._base.files import SIDE_FILE, read_optional
@@ -38,7 +39,7 @@ from ..._restore.origins.starts import needed_starts, note_on_start, skip_copied
 from ..._restore.plan import look_at_target
 from ..._restore.preflight.capacity import Capacity
 from ..._restore.preflight.trial import try_with_probe
-from ..._restore.rollback import create_empty, rolling_back
+from ..._restore.rollback import create_empty, keeping_site_fence, rolling_back
 from ..._restore.safety_backup import ReplacedStream
 from ..._restore.safety_root import SafetyRoot
 from ..._snapshot.ranges import Ranges
@@ -134,12 +135,12 @@ class Demotion:
 
     async def _run(self, demoted: Demoted) -> str:
         await self.prepare()
-        await end_reservation(self._there.js, demoted.member.origin_name)
         path = ""
         if not demoted.mirrors:
             path = await self._replace(demoted)
         elif not await self.remembered(demoted):
             await self._finish(demoted)
+        await end_reservation(self._there.js, demoted.member.origin_name)
         await self._remember(demoted)
         return path
 
@@ -194,16 +195,19 @@ class Demotion:
         old = await ReplacedStream.saved_in(
             self._root, self._there, RestoreOptions(name, safety_backup=saves, replace_up_to=compared)
         )
-        await try_with_probe(js, (), config, info)
-        if js.line.source_identity:
-            followers = await followers_of(js, name, target)
-            self.warnings += await skip_copied(js, name, followers)
-            self.warnings += [
-                note_on_start(one.info.name, one.api, name, start)
-                for one in followers
-                for start in needed_starts(None, one).values()
-            ]
-        async with rolling_back(lambda: old, self._restores):
+        async with keeping_site_fence(js, target, name), rolling_back(lambda: old, self._restores):
+            if name in target.reserved:
+                old.reservation.adopt()
+                await old.reservation.yield_to_trials(js)
+            await try_with_probe(js, (), config, info)
+            if js.line.source_identity:
+                followers = await followers_of(js, name, target)
+                self.warnings += await skip_copied(js, name, followers)
+                self.warnings += [
+                    note_on_start(one.info.name, one.api, name, start)
+                    for one in followers
+                    for start in needed_starts(None, one).values()
+                ]
             await old.back_up(js, info)
             await old.delete(js, config, may_reserve=target.may_reserve)
             await create_empty(old, config, ())
@@ -253,13 +257,14 @@ class Demotion:
         if old is None:
             await js.create_stream(wanted)
             return ""
-        backup = await back_up(self._there, name, self._root) if self._needs_backup(demoted) else None
+        backup = await back_up(self._there, name, self._root) if old.present else None
         await self._require_unchanged(old)
         if backup is not None:
             saved = Saved(backup.address, demoted.common_seq, demoted.diverged.count)
             await asyncio.to_thread(note_saved, await self._directory(demoted), demoted.promotion, saved)
         # The jobs of a queue are few, and most of the old ones are finished.
-        if backup is not None and demoted.usable and not is_queue(here.config) and not self._copy:
+        restores = demoted.usable and not (is_queue(here.config) or self._copy or lacks_snapshots(js, old.info))
+        if backup is not None and restores:
             done = await restore_as_mirror(
                 self._there, backup, wanted, self._root, self._restores, until=demoted.usable
             )
@@ -272,13 +277,6 @@ class Demotion:
             await self._anew(old.info, wanted, old.last_seq, saves=backup is not None)
         (await self._directory(demoted)).release()
         return backup.address if backup else ""
-
-    def _needs_backup(self, demoted: Demoted) -> bool:
-        """Whether the old stream has messages to save. Before 2.15, those in memory are only in the way of a backup."""
-        if demoted.old is None or not demoted.old.present:
-            return False
-        in_memory = demoted.old.info.config.get("storage") == "memory"
-        return bool(demoted.diverged) or not in_memory or self._there.js.line_of(demoted.old.info).memory_snapshots
 
     async def _require_unchanged(self, old: Content) -> None:
         """Raise SiteError if something was stored since the comparison."""

@@ -80,14 +80,14 @@ class Failover:
         self._work = TakeOver(session, bucket, members, options.root)
         self._resumed = {one.name for one in members if one.half_restored}
         self._fenced: set[str] = set()
-        self._leaks: dict[str, Note] = {}
+        self._leaks: dict[str, tuple[Note, ...]] = {}
         self.site = ""
         self.answers = False
         self.failure: NatsError | None = None
 
     async def run(self, *, check: bool) -> list[Promoted]:
         """Promote all members that are mirrors; returns results sorted by name. Raises SiteError before any change."""
-        waiting = [one for one in self._members if one.mirror]
+        waiting = [one for one in self._members if one.mirror or one.promoted_by_client]
         there = await self._other.look()
         if there is None and waiting:
             await self._other.silent_for(self._options.wait, self._session.js, [one.name for one in waiting])
@@ -153,7 +153,9 @@ class Failover:
         if member.mirror:
             kept = why_kept(member.origin.config) if member.origin else ""
             return Promoted(member.name, member.origin_name, "kept", kept) if kept else None
-        if member.promotion is None:
+        if member.promoted_by_client:
+            return None
+        if not member.promoted:
             return refused(member, "it is not a mirror")
         result = unchanged(member)
         return dataclasses.replace(result, action="promoted") if member.name in self._resumed else result
@@ -188,7 +190,7 @@ class Failover:
         return [one for one in self._members if one.promoted and not one.handed_back]
 
     async def _fence(self, there: JetStream, members: t.Sequence[Member]) -> None:
-        fenced = await fence_all(there, [one.origin_name for one in members])
+        fenced = await fence_all(there, [one.origin_name for one in members], self._session.js)
         self._fenced |= fenced.changed
         self._leaks.update(fenced.warnings)
 
@@ -196,7 +198,7 @@ class Failover:
         """The results, sorted, and with the origins that this run has fenced, or would."""
         marked = []
         for one in results:
-            leaks = (self._leaks[one.origin],) if one.origin in self._leaks else ()
+            leaks = self._leaks.get(one.origin, ())
             marked.append(dataclasses.replace(one, fenced=one.origin in self._fenced, warnings=one.warnings + leaks))
         return sorted(marked, key=lambda one: one.stream)
 
@@ -209,7 +211,10 @@ class Failover:
         await self._last_look()
         if self._other.js is not None and self.failure is None:
             promoted = {one.origin for one in results if one.action == "promoted"}
-            await keep_fenced(self._other.js, promoted)
+            try:
+                await keep_fenced(self._other.js, promoted, self._session.js)
+            except NatsError as exc:
+                self.failure = exc
             fenced = {one.member.name: one.there for one in ready if one.member.origin_name in promoted}
             results = list(await asyncio.gather(*(_unless_reopened(one, fenced.get(one.stream)) for one in results)))
         await asyncio.gather(*(self._work.complete(one) for one in self._members if one.promoted))

@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Puts fences around streams of the other site, reads them back, and lifts them again.
 
-A fence stops publishers, schedules, consumers and sources.
+A fence stops publishers, schedules, consumers and sources. A reservation of the stream's subjects makes the server
+reject an application's STREAM.UPDATE, which would lift the fence.
 """
 
 from __future__ import annotations
@@ -21,11 +22,15 @@ from ..._nats.api import JetStream
 from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError, or_none
 from ..._nats.fence import fence_pause, fenced_config, held_config, takes_messages, unfenced_config, unfenced_consumer
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.unfinished import accepts_publishers
 from ..._repository.checks.compare import keeps_position
 from ..._restore.live.fence import wait_until_quiet
+from ..._restore.live.reservation import end_reservation, has_room, reserve_fenced
 from ..content import has_all, reported
 from ..errors import SiteError
 from ..notes import about
+
+_Change = t.Callable[[StreamInfo], t.Awaitable[Json]]
 
 _ATTEMPTS = 3
 _PAUSE = 0.5
@@ -40,20 +45,20 @@ class Fenced:
     """`changed`: the streams that took or delivered messages until now. `warnings`: by stream, what still does."""
 
     changed: frozenset[str] = frozenset()
-    warnings: t.Mapping[str, Note] = dataclasses.field(default_factory=dict)
+    warnings: t.Mapping[str, tuple[Note, ...]] = dataclasses.field(default_factory=dict)
 
 
-async def hold_publishers(js: JetStream, names: t.Iterable[str]) -> None:
+async def hold_publishers(js: JetStream, names: t.Iterable[str], here: JetStream) -> None:
     """The first part of a fence, which can be lifted without a trace. Raises SiteError."""
 
     async def held(info: StreamInfo) -> Json:
         return held_config(info.config)
 
-    await _all(_change(js, name, held) for name in sorted(set(names)))
+    await _close(js, await _streams(js, names), held, here)
 
 
-async def fence_all(js: JetStream, names: t.Iterable[str]) -> Fenced:
-    """Fence these streams. Raises SiteError if one can still take messages.
+async def fence_all(js: JetStream, names: t.Iterable[str], here: JetStream) -> Fenced:
+    """Fence these streams, because the site `here` takes over. Raises SiteError if one can still take messages.
 
     The other fences stay: only the caller knows whether this site already takes the messages of their streams.
     """
@@ -65,15 +70,21 @@ async def fence_all(js: JetStream, names: t.Iterable[str]) -> Fenced:
         return fenced_config(info.config, await reported(js, info))
 
     found = await _streams(js, names)
-    await _all(_change(js, name, without_timers) for name in found)
+    liftable = await _close(js, found, without_timers, here)
     paused = dict(zip(found, await _all(_pause(js, info) for info in found.values())))
     sourcing = [name for name, info in found.items() if info.config.get("sources") and takes_messages(info.config)]
     if sourcing:
         # Without the consumer of a copy, a queue deletes what that has not read yet.
         await until(lambda: _streams(js, found), _have_all, _LAST_COPIES, pause=0.1)
-        await _all(_change(js, name, without_sources) for name in sourcing)
+        await _all(_change(js, name, without_sources, reserve=False) for name in sourcing)
     changed = frozenset(name for name, info in found.items() if takes_messages(info.config) or paused[name][0])
-    return Fenced(changed, {name: warning for name, (_changed, warning) in paused.items() if warning})
+    text = (
+        "an application that updates it on the other site would lift its fence, and both sites would accept messages. "
+        "Keep such applications off that site. Or let the run reserve the subjects there: that needs the permission "
+        "to create and delete streams, and room in max_streams."
+    )
+    notes = {name: about(name, "clients_must_move", "not_reserved", text) for name in liftable}
+    return Fenced(changed, {name: tuple(filter(None, (paused[name][1], notes.get(name)))) for name in found})
 
 
 async def taking_messages(js: JetStream, names: t.Iterable[str]) -> set[str]:
@@ -92,9 +103,9 @@ async def unfenced(js: JetStream, names: t.Iterable[str]) -> set[str]:
     }
 
 
-async def keep_fenced(js: JetStream, names: t.Iterable[str]) -> None:
+async def keep_fenced(js: JetStream, names: t.Iterable[str], here: JetStream) -> None:
     """Fence the origins of promoted mirrors again, if another run has lifted their fences meanwhile."""
-    await fence_all(js, await taking_messages(js, names))
+    await fence_all(js, await taking_messages(js, names), here)
 
 
 async def lift_all(js: JetStream, names: t.Iterable[str]) -> list[str]:
@@ -123,6 +134,7 @@ async def free_subjects(js: JetStream, config: Json) -> None:
 
 
 async def _lift(js: JetStream, name: str) -> None:
+    await end_reservation(js, name, only_disposable=True)
     info = await js.find_stream(name)
     if info is None:
         return
@@ -148,20 +160,33 @@ async def _all(work: t.Iterable[t.Awaitable[t.Any]]) -> list[t.Any]:
     return list(ended)
 
 
-async def _change(js: JetStream, name: str, changed: t.Callable[[StreamInfo], t.Awaitable[Json]]) -> None:
-    """Change a stream, read that back, and wait until the last messages have arrived."""
+async def _close(js: JetStream, found: t.Mapping[str, StreamInfo], changed: _Change, here: JetStream) -> list[str]:
+    """Change the streams and reserve their subjects. Returns those whose fence an application can lift."""
+    # In a super-cluster, the promoted stream takes the subjects. A reservation would be in its way.
+    apart = js.domain != here.domain
+    account = await js.call("INFO", what="JetStream account info") if apart and found else {}
+    closing = {name for name, info in found.items() if accepts_publishers(info.config)}
+    reserve = apart and has_room(account, int(account.get("streams") or 0) + len(closing))
+    held = await _all(_change(js, name, changed, reserve=reserve) for name in found)
+    return [name for name, holds in zip(found, held) if apart and not holds and (reserve or name in closing)]
+
+
+async def _change(js: JetStream, name: str, changed: _Change, *, reserve: bool) -> bool:
+    """Change a stream, wait until the last messages have arrived, and read it back. Returns whether it is reserved."""
     why = ""
     for attempt in range(_ATTEMPTS):
         try:
             info = await js.find_stream(name)
             if info is None:
-                return
+                return True
             wanted = await changed(info)
-            if wanted == info.config:
-                await wait_until_quiet(js, name, fenced=not takes_messages(wanted))
-                return
-            await js.update_stream(wanted)
-            tracker.fenced.add(name)
+            if wanted != info.config:
+                await js.update_stream(wanted)
+                tracker.fenced.add(name)
+            reserved = reserve and await reserve_fenced(js, wanted)
+            info = await wait_until_quiet(js, name, fenced=not takes_messages(wanted))
+            if info is None or await changed(info) == info.config:
+                return reserved
         except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
             why = exc.message
             await asyncio.sleep(_PAUSE * attempt)

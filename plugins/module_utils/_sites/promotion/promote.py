@@ -10,6 +10,7 @@ import asyncio
 import dataclasses
 import typing as t
 
+from ..._backup.preflight import check_memory
 from ..._base.changes import tracker
 from ..._base.notes import Note
 from ..._nats.api import JetStream
@@ -89,6 +90,7 @@ async def promote(
     until = end if hidden or ahead or starts or end > info.last_seq else None
 
     async def by_restore() -> list[Note]:
+        check_memory(js, info)
         backup, config = await back_up(session, info.name, root), {**wanted, **fixed}
         notes = await restore_promoted(
             session, backup, config, sourcing, root, slots, until=until, last_ts=origin.last_ts, is_origin=is_origin

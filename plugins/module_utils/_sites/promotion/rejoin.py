@@ -103,7 +103,7 @@ class Rejoin:
         _require_handed_back(back)
         members = [one for one in members if one.promoted and one not in back]
         if not check:
-            await fence_all(there, [one.origin_name for one in members])
+            await fence_all(there, [one.origin_name for one in members], self._here.js)
         results = await asyncio.gather(
             *(self._one(member, member.origin_name in taking, check=check) for member in members)
         )

@@ -13,7 +13,6 @@ import asyncio
 import dataclasses
 import typing as t
 
-from ..._backup.preflight import check_memory
 from ..._base.notes import Note
 from ..._nats.model import Json
 from ..._nats.session import Session
@@ -31,7 +30,6 @@ from ..._snapshot.rewrite.selection import Selection
 async def back_up(session: Session, name: str, root: SafetyRoot) -> Backup:
     """Back up a stream into `root`, and check the backup. Raises BackupError and others."""
     info = await session.js.stream_info(name)
-    check_memory(session.js, info)
     old = await ReplacedStream.saved_in(root, session, RestoreOptions(name))
     await old.back_up(session.js, dataclasses.replace(info, config=unfenced(info.config)))
     backup = await fetched(old.directory, (await old.save(info)).path, "quick")

@@ -63,8 +63,9 @@ class Switch:
         there = self._there.js
         half = [one for one in self._members if one.half_restored]
         if half and not check:
-            await fence_all(there, [one.origin_name for one in half])
+            await fence_all(there, [one.origin_name for one in half], self._here.js)
             self._members = await finish_restores(self._here, self._bucket, self._members, self._root)
+        _require_no_client_promotion(self._members)
         mirrors = [one for one in self._members if one.mirror]
         ready, results = await self._look(mirrors)
         _require_origins(ready)
@@ -133,10 +134,10 @@ class Switch:
         stopped: list[str] = []
         try:
             if touchy:
-                await hold_publishers(there, names)
+                await hold_publishers(there, names, self._here.js)
                 await self._require_current((await self._look(one.member for one in ready))[0], catch_up)
             stopped = touchy
-            await fence_all(there, names)
+            await fence_all(there, names, self._here.js)
             fenced, _rest = await self._look(one.member for one in ready)
             await self._require_current(fenced, catch_up)
             await asyncio.gather(*(self._require_equal(one) for one in fenced))
@@ -158,7 +159,7 @@ class Switch:
         failed = {one.stream for one in results if one.action == "failed"}
         mirrors = {one.stream for one in results if one.stream in failed and await self._stays_mirror(one)}
         left = await self._let_publishers_go_on([one.member for one in ready if one.member.name in mirrors])
-        await keep_fenced(there, [one.origin for one in results if one.action == "promoted"])
+        await keep_fenced(there, [one.origin for one in results if one.action == "promoted"], self._here.js)
         held = "Its origin stays fenced to prevent a split brain. Run this again to finish the switchover."
         return [
             dataclasses.replace(one, reason=f"{one.reason} {held}")
@@ -209,7 +210,7 @@ class Switch:
         promoted = await self._promoted(members)
         left = await lift_all(there, [one.origin_name for one in members if one.name not in promoted])
         promoted = await self._promoted(members)
-        await keep_fenced(there, [one.origin_name for one in members if one.name in promoted])
+        await keep_fenced(there, [one.origin_name for one in members if one.name in promoted], self._here.js)
         return left
 
     async def _promoted(self, members: t.Iterable[Member]) -> set[str]:
@@ -343,6 +344,15 @@ def _require_consumers(ready: t.Iterable[Ready]) -> None:
             f"Consumers on the other site do not respond: {listing(silent)}. Restart their servers or delete the "
             "consumers, then run this again.",
             error="stream_unreachable",
+        )
+
+
+def _require_no_client_promotion(members: t.Iterable[Member]) -> None:
+    if names := [one.name for one in members if one.promoted_by_client]:
+        raise SiteError(
+            f"Another client has promoted {listing(names)} with a stream update, so both sites accept messages. Run "
+            "jetstream_site_failover for these streams, and then jetstream_site_rejoin. Nothing was changed.",
+            error="sites_diverged",
         )
 
 

@@ -32,7 +32,7 @@ from ..._restore.origins.wait import reaches_origins, wait_for_scale_up
 from ..._restore.safety_root import SafetyRoot
 from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges
-from ..content import Content, content_of, delete, deleted_at, expired, surplus
+from ..content import Content, content_of, delete, deleted_at, expired, last_before, surplus
 from ..errors import SiteError
 from ..liveness import silence_of
 from ..members import Member, SiteBucket
@@ -42,7 +42,7 @@ from .candidates import Ready, parted, planned_promotion, silent_notes
 from .consumers import place_consumers, review_consumers
 from .declaration import declaration_notes, declared_stream, site_notes
 from .fencing import free_subjects
-from .jobs import settle
+from .jobs import Settled, settle
 from .plan import Lost, local_sources, lost_at_least, lost_exactly
 from .promote import promote
 from .restore_as import back_up
@@ -143,6 +143,12 @@ class TakeOver:
 
         `fenced`: the messages of the origin are its last ones.
         """
+        if ready.member.promoted_by_client:
+            end, compared = await _end_of_mirror(ready, here)
+            if ready.there is None:
+                return lost_at_least(end, 0, 0, ready.record.seen), end + 1
+            lost = lost_exactly(here.present, ready.there.present, expires=False, parted=end + 1)
+            return dataclasses.replace(lost, exact=compared), end + 1
         if ready.there is not None:
             there = ready.there.present.without(await expired(ready.there, here))
             lasting = fenced or is_queue(ready.there.info.config)
@@ -161,7 +167,9 @@ class TakeOver:
         for one in ready:
             here = await content_of(self._session.js, one.member.name)
             lost, other = await self.lost(one, here, fenced=False)
-            jobs = await settle(self._session.js, _before_parting(one, other), other, (), check=True)
+            jobs = Settled(_before_parting(one, other))
+            if one.member.mirror:
+                jobs = await settle(self._session.js, jobs.ready, other, (), check=True)
             result = planned_promotion(jobs.ready, lost, jobs.left)
             deletions = await find_deletions(one, here, other)
             warnings = (*result.warnings, *_parting_notes(one, other), *deletions.warnings, *jobs.warnings)
@@ -176,7 +184,7 @@ class TakeOver:
         member = ready.member
         async with self._slots:
             try:
-                return await self._promote(ready)
+                return await (self._adopt if member.promoted_by_client else self._promote)(ready)
             except (NatsError, FormatError, OSError) as exc:
                 text = getattr(exc, "message", str(exc))
                 return Promoted(member.name, member.origin_name, "failed", text, fence=ready.fence, failure=exc)
@@ -197,6 +205,26 @@ class TakeOver:
             f"STREAM.PURGE.{info.name}", {"seq": end + 1}, what=f"purge old messages from {info.name}"
         )
         return await self._session.js.stream_info(info.name)
+
+    async def _adopt(self, ready: Ready) -> Promoted:
+        """Finish a promotion by an application. The record comes last, so that a rerun repeats every step."""
+        member, js = ready.member, self._session.js
+        here = await content_of(js, member.name)
+        lost, other = await self.lost(ready, here, fenced=True)
+        ready = _before_parting(ready, other)
+        deletions = await find_deletions(ready, here, other)
+        deletions = await carry_over_or_warn(self._session, ready, here, deletions, self._root)
+        placed = await place_consumers(js, here.info, ready.record.consumers, {})
+        placed, changes = await review_consumers(js, member.name, ready.record.consumers, placed)
+        await self.note(ready, "promoted", other - 1)
+        return dataclasses.replace(
+            planned_promotion(ready, lost),
+            subjects=tuple(here.info.config.get("subjects") or ()),
+            consumers=tuple(placed),
+            deleted=deletions.gone.count,
+            not_deleted=deletions.kept.pairs,
+            warnings=(*silent_notes(ready), *_parting_notes(ready, other), *deletions.warnings, *changes),
+        )
 
     async def _promote(self, ready: Ready) -> Promoted:
         member, js = ready.member, self._session.js
@@ -273,7 +301,26 @@ def _before_parting(ready: Ready, other: int) -> Ready:
     return dataclasses.replace(ready, record=dataclasses.replace(ready.record, consumers=consumers), undelivered={})
 
 
+async def _end_of_mirror(ready: Ready, here: Content) -> tuple[int, bool]:
+    """Up to which sequence a stream that an application has promoted is its origin's, and whether both were compared.
+
+    No server records where a mirror ended. But a mirrored message keeps its time, and all others are newer.
+    """
+    origin, there = ready.record.origin, ready.there
+    end = min(here.last_seq, origin.last_seq)
+    if there and there.present.common(here.present) and (other := await parted(there, here, end)) is not None:
+        return (other - 1 if other else min(end, there.present.common(here.present).last)), True
+    recorded = ready.member.record.origin if ready.member.record else origin
+    return await last_before(here, min(end, recorded.last_seq), recorded.last_ts), False
+
+
 def _parting_notes(ready: Ready, other: int) -> list[Note]:
+    if ready.member.promoted_by_client:
+        text = (
+            f"an application had promoted it with a stream update. Its messages from sequence {other} on may not be "
+            "its origin's, so its consumers start no later than that. site_failback saves the origin's messages."
+        )
+        return [about(ready.member.name, "sites_diverged", "promoted_by_client", text, sequences=(other, None))]
     text = (
         f"it diverges from its origin at sequence {other}, because the origin was recreated or restored. The "
         "origin's messages from that sequence count as lost; site_failback saves them."
@@ -310,7 +357,7 @@ async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
         return Deletions()
     noted = record.deleted if record else ()
     if ready.there is None:
-        gone = Ranges(noted).common(here.present)
+        gone = Ranges(noted).common(here.present).between(1, parted - 1 if parted else here.last_seq)
         if len(noted) < MOST_DELETED:
             return Deletions(gone)
         text = (

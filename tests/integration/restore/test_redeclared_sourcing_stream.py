@@ -28,17 +28,16 @@ def publish(server, subject):
     return [one.subject for one in oracle.fetch(server, "ALL")]
 
 
-@pytest.mark.xfail(
-    strict=True,
-    raises=AssertionError,
-    reason="An application that updates a sourcing stream during a merge of its origin can cause duplicates.",
-)
-def test_an_update_during_a_merge_causes_no_duplicates(tmp_path):
+@pytest.mark.parametrize("merged", [True, False], ids=["merged too", "left alone"])
+def test_an_update_during_a_merge_is_named(tmp_path, merged):
+    """The update removes the start, and the server can then copy the origin again. No request can prevent that."""
     updates = []
 
     def redeclare(message):
-        if "STREAM.CREATE.natsops_probe" in message.line and b"own.natsops-reserved" in message.content and not updates:
-            updates.append(oracle.request(server, "STREAM.UPDATE.ALL", SOURCING))
+        fenced = "STREAM.CREATE.natsops_probe" in message.line and b"own.natsops-reserved" in message.content
+        sent = "STREAM.RESTORE.ORDERS" in message.line and "opt_start_seq" in str(oracle.stream_info(server, "ALL"))
+        if (fenced if merged else sent) and not updates:
+            updates.append(oracle.ask(server, "STREAM.UPDATE.ALL", SOURCING))
         return True
 
     with Server(Options(version="2.15.4")) as server:
@@ -49,10 +48,11 @@ def test_an_update_during_a_merge_causes_no_duplicates(tmp_path):
         options = {**server.connection(), "path": str(tmp_path / "backups" / "APP")}
         run_module("jetstream_account_backup", options)
         oracle.request(server, "STREAM.PURGE.ORDERS")
-        oracle.request(server, "STREAM.MSG.DELETE.ALL", {"seq": 1})
+        if merged:
+            oracle.request(server, "STREAM.MSG.DELETE.ALL", {"seq": 1})
         with Gate(lambda: urlsplit(options["servers"][0]).port, redeclare) as gate:
             merge = {"servers": [gate.url], "on_conflict": "merge", "safety_path": str(tmp_path / "safety")}
             result = run_module("jetstream_account_restore", options | merge)
-        if not updates:
-            pytest.fail(result["msg"])
-        assert publish(server, "orders.new").count("orders.old") == 1, result["msg"]
+        assert updates, result["msg"]
+        assert len(rounds.warned(result, "duplicates_possible", cause="start_removed", origin="ORDERS")) == 1
+        assert not merged or publish(server, "orders.new").count("orders.old") == 2

@@ -1,0 +1,16 @@
+---
+bugfixes:
+  - Sites - an application's stream update on the old site can no longer lift the fence. The run warns where it still could.
+  - Sites - a failover finishes the promotion of a mirror that an application has updated, and a switchover refuses it.
+  - Sites - before nats-server 2.15, a switchover or failback also takes a safety backup of a stream in memory.
+  - Restore - runs take turns on a standalone server, which concurrent restores can crash.
+  - >-
+    Restore - a replicated queue, and a queue at a point in time, keep jobs that had reached ``max_deliver`` before a partial
+    purge.
+  - Restore - before nats-server 2.12.9, refuse to restore a lost stream if that would destroy newer messages in its R1 mirror.
+  - Restore - messages that were evicted during a V1 snapshot no longer return and fail the restore.
+  - >-
+    Restore - warn of duplicates if a stream in a disconnected domain may source from the restored one, or if an application
+    updates a sourcing stream during the run.
+  - Restore - undoing the rollback of a sourcing stream and its origin from their safety backups copies nothing twice.
+  - Restore - if a failed merge could not record its rollback, the next run repeats no finished job, or warns of it.
