@@ -81,6 +81,19 @@ def _nearest(points: Iterable[Point], name: str, time: int = 0) -> Iterator[Poin
             return
 
 
+def _with_proven_limits(earlier: Stream, later: Stream | None, time: int) -> Stream:
+    """The earlier stream with each later limit that must have applied by then.
+
+    What the later point still has from before that time was there at that time. So a limit that this breaks was raised.
+    """
+    if later is None or later.created != earlier.created:
+        return earlier
+    revisions = collections.Counter(one.subject for one in later.messages if one.time_ns <= time)
+    needed = {"max_msgs": revisions.total(), "max_msgs_per_subject": max(revisions.values(), default=0)}
+    raised = {name: later.config[name] for name, need in needed.items() if 0 < earlier.config[name] < need}
+    return Stream(earlier.config | raised, earlier.messages, earlier.created)
+
+
 def _interpolated(earlier: Stream, added: Iterable[Message], time: int) -> set[Message]:
     """The messages that docs/restore.md promises for a time between two recovery points."""
     kept, revisions = list[Message](), collections.Counter[str]()
@@ -120,8 +133,8 @@ class History:
         for before, after in itertools.product(
             self._before(name, time), _nearest((one for one in self.points if one.ended > time), name, time)
         ):
-            if (earlier := before.account.get(name)) and found.config == earlier.config:
-                later = after.account.get(name)
+            earlier, later = before.account.get(name), after.account.get(name)
+            if earlier and found.config == (earlier := _with_proven_limits(earlier, later, time)).config:
                 added = later.messages if later and later.created == earlier.created else frozenset()
                 # A continuous backup can also have read messages that were deleted before its next interval.
                 caught = {one for one in found.messages & self.truth.published if one.time_ns > before.ended}

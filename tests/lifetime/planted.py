@@ -9,6 +9,7 @@ import pkgutil
 from collections.abc import Callable
 from typing import Any
 
+_WRITES = 300
 PLUGINS = "ansible_collections.natsops.jetstream.plugins"
 
 
@@ -39,6 +40,9 @@ def commits_twice() -> None:
         if "/sets/" not in key:
             return real(self, key, content)
         if created := real(self, key, content[:10]):
+            # A kill falls on a random write, so most writes of a run must be these.
+            for _write in range(_WRITES):
+                self.put(key, [content[:10]], 10)
             self.put(key, [content], len(content))
         return created
 

@@ -92,6 +92,25 @@ def test_a_wrong_restore_is_found(history, restored, ranges, kind):
     assert kinds(history.check_restore(restored, ranges))[:1] == [kind]
 
 
+@pytest.mark.parametrize(
+    ("held", "limit", "found"),
+    [
+        ([3, 5, 20, 25], 4, []),
+        ([5, 20, 25], 4, []),
+        ([20, 25], 2, ["listed_time_differs"]),
+        ([20, 25], 4, ["listed_time_differs"]),
+    ],
+)
+def test_a_limit_that_was_raised_between_two_points(held, limit, found):
+    """The old limit evicted message 3, which no backup knows. The later point proves the limit 4 at time 27."""
+    truth = Truth()
+    for at, now, most in [(5, [3, 5], 2), (20, [5, 20], 2), (22, [5, 20], 4), (25, [5, 20, 25], 4)]:
+        truth.record(at, account(*now, max_msgs=most))
+    history = History(truth, [Point(at, at + 2, truth.at(at), host_time=0) for at in (10, 30)])
+    restored = restore(27, held, "moment_between", max_msgs=limit)
+    assert kinds(history.check_restore(restored, LISTED))[:1] == found
+
+
 def test_hidden_damage_excuses_a_failure_but_no_silent_loss(history):
     assert kinds(history.check_restore(FAILED, LISTED, hidden_damage=True)) == []
     assert "listed_time_differs" in kinds(history.check_restore(restore(32, [5]), LISTED, hidden_damage=True))

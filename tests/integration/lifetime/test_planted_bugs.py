@@ -19,7 +19,7 @@ from tools import checkout
     ("bug", "seeds", "days", "kind"),
     [
         ("garbles_increments", [1], 2, "listed_time_differs"),
-        ("commits_twice", [315, 169, 368, 127], 2, "newest_set_"),
+        ("commits_twice", [127], 2, "newest_set_"),
         ("trusts_lost_objects", [15436, 8328, 10032, 8325], 2, "newest_set_fails"),
         ("leaks_data", [2], 70, "growth"),
     ],

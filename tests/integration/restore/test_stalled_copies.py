@@ -99,9 +99,12 @@ def test_without_the_permission_a_restore_names_the_remedy(cluster, tmp_path):
 
     done = works("jetstream_stream_restore", {**cluster.connection("limited"), "path": str(tmp_path / "C")})
 
-    assert "origin_unreachable" in done["warning_kinds"]
-    assert any("nats stream cluster step-down C" in one for one in rounds.warnings(done))
-    oracle.ask(cluster, "STREAM.LEADER.STEPDOWN.C")
+    # The stall is a race in the server, which it nearly always loses. Its origin publishes all the time.
+    stalled = oracle.stream_info(cluster, "C")["mirror"]["active"] > 10**9
+    assert ("origin_unreachable" in done["warning_kinds"]) == stalled
+    if stalled:
+        assert any("nats stream cluster step-down C" in one for one in rounds.warnings(done))
+        oracle.ask(cluster, "STREAM.LEADER.STEPDOWN.C")
     assert_copying(cluster)
 
 

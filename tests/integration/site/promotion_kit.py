@@ -111,3 +111,17 @@ def restart(site: Any, sites: Sites) -> None:
     assert isinstance(site, Server)
     site.start()
     sites.wait_joined()
+
+
+def unreserve(site: Any, name: str) -> None:
+    """Delete the reservation of a fenced stream."""
+    for other in oracle.stream_names(site):
+        if (oracle.stream_info(site, other)["config"].get("metadata") or {}).get("natsops.reserved") == name:
+            oracle.ask(site, f"STREAM.DELETE.{other}")
+
+
+def reopen(site: Any, name: str) -> None:
+    """Lift the fence of a stream by hand, as docs/sites.md says."""
+    unreserve(site, name)
+    config = oracle.stream_info(site, name)["config"]
+    oracle.ask(site, f"STREAM.UPDATE.{name}", {**config, "subjects": [f"{name.lower()}.>"]})

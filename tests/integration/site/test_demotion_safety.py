@@ -33,12 +33,19 @@ def mirrored(sites: Sites, **config: Any) -> None:
     kit.wait_equal(sites.origin, sites.standby, "A")
 
 
-def with_application(module: str, sites: Sites, path: Path, point: str, **more: Any) -> tuple[Any, Eager]:
-    """Run a module. At one point, the application of the old site redeclares its stream and publishes."""
+def with_application(
+    module: str, sites: Sites, path: Path, point: str, *, reserved: bool, **more: Any
+) -> tuple[Any, Eager]:
+    """Run a module. At one point, the application of the old site redeclares its stream and publishes.
+
+    Unless `reserved`, somebody has just deleted the reservation of the fence.
+    """
     app = Eager(sites.origin, CONFIG, publishes=True, verb="UPDATE")
 
     def at(reached: Point, _running: Any) -> str:
         if reached.name.endswith(point) and not app.turns:
+            if not reserved:
+                kit.unreserve(sites.origin, "A")
             app.once()
         return ""
 
@@ -48,9 +55,19 @@ def with_application(module: str, sites: Sites, path: Path, point: str, **more: 
 
 
 @pytest.mark.parametrize("copy", [False, True], ids=["restore", "copy"])
-@pytest.mark.parametrize("point", ["trial.create:STREAM.CREATE#1", "STREAM.SNAPSHOT#1", "if_there:STREAM.DELETE#1"])
+@pytest.mark.parametrize(
+    ("point", "reserved"),
+    [
+        *(
+            (one, reserved)
+            for one in ("trial.create:STREAM.CREATE#1", "STREAM.SNAPSHOT#1")
+            for reserved in (False, True)
+        ),
+        ("if_there:STREAM.DELETE#1", True),
+    ],
+)
 def test_a_rejoin_keeps_what_the_old_site_acknowledges(
-    server_version: str, tmp_path: Path, copy: bool, point: str
+    server_version: str, tmp_path: Path, copy: bool, point: str, reserved: bool
 ) -> None:
     with Sites(server_version) as sites:
         mirrored(sites)
@@ -58,8 +75,8 @@ def test_a_rejoin_keeps_what_the_old_site_acknowledges(
         # Otherwise the new site would store the message too.
         promoted = oracle.stream_info(sites.standby, "A")["config"]
         oracle.ask(sites.standby, "STREAM.UPDATE.A", {**promoted, "subjects": ["b.>"]})
-        result, app = with_application("rejoin", sites, tmp_path, point, copy_over_link=copy)
-        assert bool(result.get("failed")) == bool(app.acknowledged) == ("DELETE" not in point), result
+        result, app = with_application("rejoin", sites, tmp_path, point, reserved=reserved, copy_over_link=copy)
+        assert bool(result.get("failed")) == bool(app.acknowledged) != reserved, result
         assert app.acknowledged <= set(kit.counted(sites.origin, ["A"]))
         assert kit.run("rejoin", sites.standby, sites.origin, tmp_path)["diverged_messages"] == len(app.acknowledged)
         assert not [name for name in oracle.stream_names(sites.origin) if "probe" in name]
@@ -69,7 +86,7 @@ def test_a_rejoin_keeps_what_the_old_site_acknowledges(
 def test_a_failover_notices_a_lifted_fence(server_version: str, tmp_path: Path) -> None:
     with Sites(server_version) as sites:
         mirrored(sites)
-        result, _app = with_application("failover", sites, tmp_path, "by_update:STREAM.UPDATE.answer#1")
+        result, _app = with_application("failover", sites, tmp_path, "by_update:STREAM.UPDATE.answer#1", reserved=False)
         assert (result.get("failed"), result["streams"][0].get("error")) == (True, "fence_lifted"), result
         assert kit.state(sites.origin, "A") == (4, 4, False, ["$NATSOPS.FENCED.A"])
         assert kit.run("failover", sites.standby, sites.origin, tmp_path)["lost"] == {"exact": True, "messages": 1}

@@ -37,8 +37,7 @@ def test_a_split_brain_is_shown_saved_and_ended(sites: Sites, tmp_path: Path) ->
     kit.run("failover", b, a, tmp_path)
     # Somebody lifts the fence by hand while the link is down: now both sites take messages.
     sites.link.cut()
-    config = oracle.stream_info(a, "SPLIT")["config"]
-    oracle.ask(a, "STREAM.UPDATE.SPLIT", {**config, "subjects": ["split.>"]})
+    kit.reopen(a, "SPLIT")
     kit.publish(a, "split.a", 100, 101, 102)
     kit.publish(b, "split.b", 200, 201, 202, 203)
     sites.link.resume()

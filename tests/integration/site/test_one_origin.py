@@ -69,7 +69,7 @@ def test_a_rejoin_in_the_wrong_direction_is_refused(sites: Sites, tmp_path: Path
     kit.wait_equal(a, b, "TWICE")
     kit.run("failover", a, b, tmp_path, **chosen)
     # So the second site is if it was dead during that failover.
-    oracle.ask(b, "STREAM.UPDATE.TWICE", {**oracle.stream_info(b, "TWICE")["config"], "subjects": ["twice.>"]})
+    kit.reopen(b, "TWICE")
     result = run_module("jetstream_site_rejoin", kit.arguments(b, a, tmp_path, **chosen))
     assert (result["error"], "Swap" in result["msg"]) == ("sites_diverged", True)
     assert kit.state(a, "TWICE")[2:] == (False, ["twice.>"])
@@ -124,8 +124,7 @@ def test_a_fence_that_fails_does_not_lift_the_others(server_version: str, tmp_pa
         for name in ("EARLIER", "STUBBORN", "WAITING"):
             kit.make(two, name)
         kit.run("failover", b, a, tmp_path, streams=["EARLIER"])
-        config = oracle.stream_info(a, "EARLIER")["config"]
-        oracle.ask(a, "STREAM.UPDATE.EARLIER", {**config, "subjects": ["earlier.>"]})
+        kit.reopen(a, "EARLIER")
         result = run_module("jetstream_site_failover", kit.arguments(b, a, tmp_path, origin=a.connection("limited")))
         assert (result["error"], "Nothing was promoted." in result["msg"]) == ("origin_not_fenced", True)
         assert kit.state(a, "EARLIER")[3] == ["$NATSOPS.FENCED.EARLIER"]

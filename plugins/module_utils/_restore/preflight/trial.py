@@ -174,11 +174,18 @@ async def can_stage(js: JetStream, stream: str, size: int) -> bool | None:
     name, chunk = trial_name(js, stream), chunk_size(js, 0, _CHUNK)
     if not may_restore(js, name):
         return None
-    chunks = (bytes(min(chunk, size - start)) for start in range(0, size, chunk))
+    sent: list[int] = []
+
+    def chunks() -> t.Iterator[bytes]:
+        for start in range(0, size, chunk):
+            sent.append(start)
+            yield bytes(min(chunk, size - start))
+
     try:
-        await send_probe(js, {"name": name, "storage": "file"}, chunks)
+        await send_probe(js, {"name": name, "storage": "file"}, chunks())
     except (ApiError, PermissionDeniedError) as exc:
-        return False if isinstance(exc, ApiError) and lacks_space(exc) else None
+        # The request itself is refused for reservations, and the old stream frees its own.
+        return False if sent and isinstance(exc, ApiError) and lacks_space(exc) else None
     return True
 
 
