@@ -77,7 +77,7 @@ clean: ## remove .cache
 
 ##@ Longer tests
 
-test-full: venv ## everything, in parts; resumes after a failure (PARTS='unit server-*' for some, PARTS=--list)
+test-full: venv ## everything, in parts; continues after an interruption (PARTS='unit server-*', --list or --new)
 	@set -f; $(RUN) -m tools.full $(PARTS)
 
 sanity: venv ## ansible-test sanity, all tests
@@ -86,8 +86,8 @@ sanity: venv ## ansible-test sanity, all tests
 test-slow: venv ## the integration tests marked `slow` (PYTEST_ARGS adds arguments)
 	@$(RUN) -m tools.tests integration -m slow $(PYTEST_ARGS)
 
-test-lines: venv ## the quick tests with a server and those marked `lines`, on every supported server version
-	@$(RUN) -m tools.full 'server-*'
+test-lines: venv ## the quick tests with a server and those marked `lines`, on the older supported server versions
+	@$(RUN) -m tools.full --new 'server-*'
 
 test-cores: venv ## a smoke test on every supported ansible-core (CORES='2.16 2.22' for some of them)
 	@$(RUN) -m tools.cores $(CORES)

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Every verb, at every point, with every fault. After the fault and one more run, nothing is lost, doubled or left.
 
-The seed fixes the order. A run ends after `--seconds`. The next one goes on, and first repeats the cases that failed.
+The seed fixes the order. A run ends after `--seconds`, and the next one goes on. A case that has failed stays failed.
 """
 
 from __future__ import annotations
@@ -12,6 +12,8 @@ import argparse
 import contextlib
 import itertools
 import json
+import math
+import os
 import random
 import re
 import signal
@@ -24,10 +26,11 @@ from typing import NamedTuple
 
 from chaos.driver import Point, drive, full_name, require_clear, trace
 from chaos.scenes import Scene, Stage, run
-from chaos.verbs import SINCE, VERBS
+from chaos.verbs import DESTRUCTIVE, SINCE, VERBS
 from integration import faults
 from servers import Cluster, Options, oracle
 from servers.ansible import CHECKOUT, ModuleProcess, run_module
+from tools import load
 
 ANYWHERE = ("kill", "stop", "clock_ahead", "clock_back")
 FAULTS = {
@@ -56,6 +59,7 @@ class Case(NamedTuple):
 
 def cases(verb: str, version: str) -> list[Case]:
     """The cases of a verb. Of a point that a run passes often, they have the first and the last time."""
+    load.wait_for_cpu()
     with Stage(version) as stage:
         scene = VERBS[verb](stage)
         points = trace(scene.module, scene.options)
@@ -162,11 +166,17 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=600, help="begin no case after this time")
+    parser.add_argument(
+        "--release",
+        action="store_true",
+        help="without a time limit: all cases of the verbs that delete a stream, and a tenth of the others",
+    )
+    parser.add_argument("--again", action="store_true", help="play only the cases that have failed")
     parser.add_argument("--verbs", nargs="+", choices=VERBS, default=list(VERBS))
     parser.add_argument("--faults", nargs="+", choices=sorted({*ANYWHERE, *itertools.chain(*FAULTS.values())}))
     parser.add_argument("--points", default="", help="only points that match this regular expression")
     parser.add_argument("--version", default=Options().version)
-    parser.add_argument("--workers", type=int, default=6)
+    parser.add_argument("--workers", type=int, help="cases at once (6, or 24 with --release)")
     parser.add_argument("--ledger", type=Path, help="the file of the results; delete it to begin again")
     parser.add_argument("--case", nargs=3, metavar=("VERB", "POINT", "FAULT"), help="play only this one")
     options = parser.parse_args()
@@ -176,13 +186,16 @@ def main() -> int:
     ledger = options.ledger or CHECKOUT / ".cache" / f"chaos-{options.version}.jsonl"
     ledger.touch()
     known = {Case(*one["case"]): one["end"] for one in map(json.loads, ledger.read_text().splitlines())}
-    end = time.monotonic() + options.seconds
+    end = time.monotonic() + (math.inf if options.release else options.seconds)
+    if options.release:
+        os.environ[load.VARIABLE] = "1"
     line = tuple(map(int, options.version.split(".")[:2]))
     verbs = [verb for verb in options.verbs if line >= SINCE.get(verb, line)]
 
     def attempt(case: Case) -> None:
         if time.monotonic() > end:
             return
+        load.wait_for_cpu()
         why = ""
         try:
             known[case] = "passed" if play(case, options.version) else "not reached"
@@ -194,20 +207,30 @@ def main() -> int:
         if len(known) % 100 == 0:
             print(f"{len(known)} cases played", flush=True)
 
-    with ThreadPoolExecutor(options.workers) as pool:
+    def is_due(case: Case) -> bool:
+        drawn = case.verb in DESTRUCTIVE or random.Random(f"{options.seed} {case}").random() < 0.1
+        wanted = (not options.faults or case.fault in options.faults) and re.search(options.points, case.point)
+        new = known.get(case) == "failed" if options.again else case not in known
+        return bool(new and wanted and (drawn or not options.release))
+
+    with ThreadPoolExecutor(options.workers or (24 if options.release else 6)) as pool:
         matrix = list(pool.map(lambda verb: cases(verb, options.version), verbs))
         for row in matrix:
             random.Random(options.seed).shuffle(row)
         # The verbs take turns, so that a short run has some cases of each.
-        due = [case for turn in itertools.zip_longest(*matrix) for case in turn if case and known.get(case) != "passed"]
-        due = [case for case in due if not options.faults or case.fault in options.faults]
-        due = [case for case in due if re.search(options.points, case.point)]
-        list(pool.map(attempt, sorted(due, key=lambda case: known.get(case) != "failed")))
+        list(
+            pool.map(
+                attempt, [case for turn in itertools.zip_longest(*matrix) for case in turn if case and is_due(case)]
+            )
+        )
     print("| verb | points | cases | passed | failed |\n|---|---:|---:|---:|---:|")
     for row in matrix:
         ends, points = Counter(known.get(case) for case in row), len({case.point for case in row})
         print(f"| {row[0].verb} | {points} | {len(row)} | {ends['passed']} | {ends['failed']} |")
-    return int(any(known.get(case) == "failed" for row in matrix for case in row))
+    # Also of points that this run's trace has not passed.
+    ends = Counter(ended for case, ended in known.items() if case.verb in verbs)
+    print("result:", ", ".join(f"{count} {name}" for name, count in ends.most_common()))
+    return int("failed" in ends)
 
 
 if __name__ == "__main__":

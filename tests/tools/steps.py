@@ -61,6 +61,12 @@ def shorten(command: Sequence[object]) -> list[str]:
     return words if len(words) <= 12 else [*words[:11], f"({len(words) - 11} more)"]
 
 
+def last_word(output: str) -> str:
+    """The last line of a command's output that sums it up; empty without one."""
+    found = [CLOSING.search(line.rstrip()) for line in re.sub(r"\x1b\[[\d;]*m", "", output).splitlines()]
+    return next((one[1] or one[2] for one in reversed(found) if one), "")
+
+
 def run(step: Step, quiet: bool = False) -> Outcome:
     """Run one step, showing its output as it comes, or with `quiet` only if it fails."""
     print(f"==> {step.name}: {shlex.join(shorten(step.command))}", flush=True)
@@ -82,9 +88,7 @@ def run(step: Step, quiet: bool = False) -> Outcome:
                 kept.append(line)
             else:
                 print(line, end="", flush=True)
-            match = CLOSING.search(re.sub(r"\x1b\[[\d;]*m", "", line.rstrip()))
-            if match:
-                closing = match[1] or match[2]
+            closing = last_word(line) or closing
     if process.returncode:
         print("".join(kept), end="", flush=True)
     return Outcome(step.name, process.returncode, time.monotonic() - started, closing)

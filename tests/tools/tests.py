@@ -16,9 +16,9 @@ from tools import checkout
 WORKERS = 4
 
 
-def command(*words: str) -> list[str]:
+def command(*words: str, workers: int = WORKERS) -> list[str]:
     """The tests of a file share their servers, so a file stays with one worker."""
-    return [sys.executable, "-m", "pytest", f"-n{WORKERS}", "--dist=loadfile", "--no-loadscope-reorder", *words]
+    return [sys.executable, "-m", "pytest", f"-n{workers}", "--dist=loadfile", "--no-loadscope-reorder", *words]
 
 
 def run(*words: str) -> int:

@@ -18,6 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from servers.ansible import CHECKOUT
+from tools.load import wait_for_cpu
 
 from .case import Case, Fault, Void
 from .families import FAMILIES, draw, play
@@ -59,6 +60,7 @@ class Run:
                 seed = next(self._seeds, None)
             if seed is None or len(self.faults) >= options.most:
                 return
+            wait_for_cpu()
             case = draw(seed, options.version, options.servers, options.family)
             if options.verb in (None, case.verb["do"]):
                 self.one(case, f"--seed {seed}")

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+import subprocess
 import sys
 
 import pytest
@@ -38,28 +39,51 @@ def test_every_test_file_is_in_a_part_of_the_full_tier(monkeypatch):
     monkeypatch.delenv("PYTEST_ARGS", raising=False)
     recipes = (checkout.ROOT / "Makefile").read_text(encoding="utf-8")
     paths = set()
-    for step in (step for part in full.parts("1").values() for step in part):
-        if step.command[0] == "make":
-            recipe = recipes.split(f"\n{step.command[1]}:")[1].partition("\n\n")[0]
+    for part in full.parts("1", checkout.CACHE).values():
+        if part.command[0] == "make":
+            recipe = recipes.split(f"\n{part.command[1]}:")[1].partition("\n\n")[0]
             paths.update(recipe.partition("-m pytest")[2].split()[:1])
-        elif "lines" not in step.command:
-            paths.add(step.command[-1])
+        elif "lines" not in part.command:
+            paths.add(part.command[-1])
     files = [path.relative_to(checkout.ROOT) for path in checkout.ROOT.glob("tests/**/test_*.py")]
     assert [file for file in files if not any(file.is_relative_to(path) for path in paths)] == []
 
 
-def test_a_failed_run_resumes_and_a_passed_run_starts_anew(tmp_path):
-    def part(name, needs):
-        script = f"open('ran', 'a').write({name!r}); open({needs!r})"
-        return [steps.Step(name, [sys.executable, "-c", script], where=tmp_path)]
+def test_a_resumed_run_keeps_its_seed_and_its_failures(tmp_path, monkeypatch, capsys):
+    monkeypatch.delenv("NATSOPS_SEED", raising=False)
+    ran = tmp_path / "ran"
 
-    def run():
-        return full.run({"a": part("a", "fix"), "b": part("b", "ran")}, tmp_path / "passed")
+    def part(name, code):
+        return full.Part(["sh", "-c", f"echo {name} $NATSOPS_SEED >> {ran}; exit {code}"])
 
-    assert (run(), run()) == (1, 1)
-    (tmp_path / "fix").touch()
-    assert (run(), run()) == (0, 0)
-    assert (tmp_path / "ran").read_text() == "ab" + "a" + "a" + "ab"
+    first, chosen = full.Run(tmp_path / "run"), {"a": part("a", 1), "b": part("b", 0)}
+    first.play({"a": chosen["a"]})
+    assert first.report(chosen) == 1
+    assert "| b | unfinished |" in capsys.readouterr().out
+    second = full.Run(tmp_path / "run")
+    second.play({**chosen, "a": part("a", 0)})
+    assert second.report(chosen) == 1
+    assert ran.read_text() == f"a {first.seed}\nb {first.seed}\n"
+    assert re.findall(r"\| (\w) \| (\w+)", capsys.readouterr().out)[-2:] == [("a", "FAILED"), ("b", "passed")]
+
+
+def test_a_killed_run_of_pytest_continues_and_keeps_its_failure(tmp_path):
+    (tmp_path / "test_three.py").write_text(
+        "import os, pathlib, pytest\n"
+        "@pytest.mark.parametrize('name', 'abc')\n"
+        "def test(name):\n"
+        "    ran = pathlib.Path('ran')\n"
+        "    ran.write_text(ran.read_text() + name)\n"
+        "    if ran.read_text() == 'ab':\n"
+        "        os._exit(9)\n"
+        "    assert name != 'a'\n"
+    )
+    (tmp_path / "ran").touch()
+    command = [sys.executable, "-m", "pytest", "-p", "tiers.ledger", "--ledger=ledger"]
+    environment = checkout.environment(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", NATSOPS_PACED="")
+    runs = [subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, check=False) for _run in "123"]
+    assert ([one.returncode for one in runs], (tmp_path / "ran").read_text()) == ([9, 1, 1], "abbc")
+    assert steps.last_word(runs[-1].stdout.decode()) == "2 passed, 1 failed"
 
 
 def test_only_the_part_that_runs_as_root_boots_hosts():

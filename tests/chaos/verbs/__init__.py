@@ -69,6 +69,11 @@ VERBS: dict[str, Callable[[Stage], Scene]] = {
     "prune_jwts": accounts.prune,
     "push_jwts": accounts.push,
 }
+#: The verbs that delete a user's stream, or create it again. A release plays all their cases.
+DESTRUCTIVE = {
+    *("replace", "replace_cluster", "undo", "undo_recreated", "undo_cluster", "recreate_stream", "delete_bucket"),
+    *("switch", "rejoin", "hold", "recover", "hold_elsewhere", "recover_elsewhere", "recover_unheld"),
+}
 #: The first release line that can do a verb.
 #: On 2.10, the recreated stream of `recover_unheld` has another time of creation.
 SINCE = {"recover_unheld": (2, 12), "rescue": (2, 15), "stepdown": (2, 11), "stepdown_meta": (2, 11)}

@@ -98,7 +98,8 @@ def test_the_next_run_goes_on(sites: Sites, tmp_path: Path, module: str, conditi
     assert killed, "the module was faster than this test"
     assert not kit.run(module, b, a, tmp_path, streams=names)["changed"], done
     assert kit.wrong(publisher, kit.counted(b, names)) == {"missing": [], "twice": []}
-    assert not [one for one in configs(a, oracle.stream_names(a)) if "natsops.reserved" in one.get("metadata", ())]
+    reserved = {one.get("metadata", {}).get("natsops.reserved") for one in configs(a, oracle.stream_names(a))}
+    assert reserved & set(names) == (set(names) if module == "failover" else set())
     for name in names:
         assert kit.state(b, name)[2:] == (False, [f"{name.lower()}.>"])
         assert list(oracle.consumers(b, name)) == ["worker"]
