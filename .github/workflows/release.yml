@@ -9,28 +9,20 @@ concurrency:
   cancel-in-progress: false
 jobs:
   tests:
-    name: .ci/run
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    name: Tests
+    uses: ./.github/workflows/tests.yml # zizmor: ignore[self-repository] actionlint rejects the newer syntax
     permissions:
       contents: read
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with:
-          persist-credentials: false
-      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
-        with:
-          python-version: |
-            3.11
-            3.13
-            3.15
-      # Tests of full disks mount a file system, and Ubuntu lets no ordinary user have the namespace for that.
-      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: .ci/run
+
+  full:
+    name: Full tier
+    uses: ./.github/workflows/full.yml # zizmor: ignore[self-repository] actionlint rejects the newer syntax
+    permissions:
+      contents: read
 
   publish:
     name: Publish the collection
-    needs: tests
+    needs: [tests, full]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     # A maintainer approves each use of this environment. It holds the token for Galaxy.
@@ -44,6 +36,7 @@ jobs:
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
           python-version-file: .python-version
+      - run: .ci/prepare-runner
       - name: Build the collection
         run: |
           make build

@@ -32,7 +32,7 @@ def session(name: str, *words: str) -> steps.Step:
 def checks(*, fast: bool) -> list[steps.Step]:
     """Return the checks in the order they run."""
     files = checkout.tracked_files()
-    shell = [str(path) for path in files if path.suffix == ".sh" or str(path) == ".ci/run"]
+    shell = [str(path) for path in files if path.suffix == ".sh" or path.parts[0] == ".ci"]
     workflows = [str(path) for path in files if path.parts[:2] == (".github", "workflows")]
     tool = checkout.BIN.joinpath
     return [
