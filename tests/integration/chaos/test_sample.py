@@ -72,6 +72,12 @@ def test_faults_that_were_found(case: str) -> None:
     assert play(Case(*case.split()), "2.15.4"), "the run did not come to this point"
 
 
+@pytest.mark.slow
+def test_a_rerun_of_a_recovery_creates_the_consumers_that_its_snapshot_lacks() -> None:
+    point = "restore.consumers.recreate_consumer:CONSUMER.DURABLE.CREATE#1"
+    assert play(Case("recover_elsewhere", point, "timeout"), "2.15.3"), "the run did not come to this point"
+
+
 def test_the_judge_sees_an_old_backup_and_a_missing_one(server_version: str) -> None:
     with scenes.Stage(server_version) as stage:
         scene = VERBS["backup"](stage)

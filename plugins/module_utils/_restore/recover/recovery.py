@@ -472,6 +472,9 @@ class HeldStreams:
             lacking = [
                 one["name"] for one in entry.consumers if is_permanent(one["config"]) and one["name"] not in names
             ]
+            if lacking and there == wanted:
+                # The run that restored its messages failed or was killed before it had created these.
+                return Decision("restore", manifest, path, entry.placement)
             if lacking:
                 reason = (
                     f"the stream exists but is missing {count(len(lacking), 'consumer')}: {', '.join(lacking)}. "
