@@ -15,3 +15,4 @@ bugfixes:
   - Restore - undoing the rollback of a sourcing stream and its origin from their safety backups copies nothing twice.
   - Restore - if a failed merge could not record its rollback, the next run repeats no finished job, or warns of it.
   - jetstream_account_recover - a rerun creates the consumers that a failed run had left out.
+  - Backup - a job that ``max_msgs_per_subject`` has replaced no longer counts as purged.

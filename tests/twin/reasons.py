@@ -198,9 +198,14 @@ def _skipped(scene, warning):
     if not live or scene.options.get("redeliver") or scene.reborn(warning.stream):
         return None
     memory, messages = scene.moment.memories[warning.stream, warning.consumer], scene.saved[warning.stream].messages
+    # A source can overwrite a returned key at once, with a value that the same merge has returned to its origin.
+    before, now = scene.before[warning.stream], scene.now[warning.stream]
+    copied = {one.subject for seq, one in now.messages.items() if one.source[0] and seq > before.last_seq}
+    replaces = now.config["max_msgs_per_subject"] > 0
+    replaced = {seq for seq, one in messages.items() if replaces and one.subject in copied} - before.messages.keys()
     return {
         seq
-        for seq in scene.returned(warning.stream) - memory.finished
+        for seq in (scene.returned(warning.stream) | replaced) - memory.finished
         if matches(filters_of(live["config"]), messages[seq].subject)
     }
 
@@ -257,6 +262,11 @@ def _given_up(scene, warning):
         for picture, info, memory in scene.states(warning)
         for seq in from_first_open(memory)
         if picture.queue and info["config"]["max_deliver"] > 0
+    } | {
+        # With one delivery, servers count no redelivered messages. A finished job that another one holds is unclear.
+        NOTHING
+        for picture, info, memory in scene.states(warning)
+        if picture.queue and info["config"]["max_deliver"] == 1 and memory.finished & picture.messages.keys()
     }
 
 

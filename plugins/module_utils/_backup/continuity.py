@@ -46,6 +46,12 @@ def has_restarted(js: JetStream, before: State) -> bool | None:
     return True if before.server_id and (found or is_alone) else None
 
 
+def _has_led_since(now: StreamInfo | Manifest, before: State) -> bool:
+    """Whether a replicated stream has had one leader since an earlier state. Then no lost disk has affected it."""
+    group = (now.cluster or {}) if isinstance(now, StreamInfo) else now.server
+    return 0 < time_ns(group.get("leader_since")) < before.seen_ns
+
+
 async def judge_live(
     session: Session,
     backup: Manifest,
@@ -70,7 +76,8 @@ async def judge_live(
     if consumers is not None:
         state = dataclasses.replace(state, durables={one.name: Durable.of(vars(one)) for one in consumers})
     restores = restores_since(before, merge_log.backup_id(backup), logged_merges(session, state, records))
-    evidence = Evidence(state.read_ns, restores, known, restarted=has_restarted(session.js, before))
+    restarted = False if _has_led_since(now, before) else has_restarted(session.js, before)
+    evidence = Evidence(state.read_ns, restores, known, restarted=restarted)
     verdict = judge(before, state, evidence)
     has_signs = verdict.replaced or (is_urgent(verdict, evidence) if for_purges else verdict.protects)
     stored = Stored.at(before, path) if path else None

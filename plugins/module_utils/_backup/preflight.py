@@ -157,8 +157,9 @@ def server_of(js: JetStream, source: Source) -> Json:
     own = info["stream_cluster"] = (source.info.cluster or {}).get("name")
     info["super_cluster"] = len(js.servers.clusters) > 1 or (bool(own) and not js.linked and own != info.get("cluster"))
     info["leader_id"] = js.servers.leader_id(source.info)
+    info["leader_since"] = (source.info.cluster or {}).get("leader_since")
     keys = ("version", "server_name", "server_id", "cluster", "domain", "fence", "stream_cluster", "super_cluster")
-    return {key: info.get(key) for key in (*keys, "leader_id") if info.get(key)}
+    return {key: info.get(key) for key in (*keys, "leader_id", "leader_since") if info.get(key)}
 
 
 def clock_notes(infos: Iterable[StreamInfo]) -> tuple[Note, ...]:

@@ -95,6 +95,8 @@ class JetStream:
         self.transfers: list[str] = []
         #: Seconds to repeat a request that is rejected for lack of a leader.
         self.election_timeout = 0.0
+        #: When this run last left a hidden consumer for the server to delete, on the monotonic clock.
+        self.abandoned_at = 0.0
         self.domain = ""
         self.permissions: Json = {}
         self.knows_user = False

@@ -103,7 +103,7 @@ class _Interval:
         return {
             "acknowledgements": (self.removed - self._undelivered() if queue else 0, False),
             "ttl": (self.removed if rules.ttl or rules.schedules else 0, False),
-            "overwrites": (self._overwritten(rules), False),
+            "overwrites": (self._overwritten(rules, queue=queue), False),
             "limits": self._pushed_out(rules, shrinks=shrinks),
             "max_age": self._expired(rules),
         }
@@ -125,8 +125,12 @@ class _Interval:
                 most = max(most, waiting - (now.deliveries - was.deliveries))
         return most
 
-    def _overwritten(self, rules: Rules) -> int:
+    def _overwritten(self, rules: Rules, *, queue: bool) -> int:
         a, b, limit = self._before, self._now, rules.max_msgs_per_subject
+        if queue and self._new and (limit or rules.rollups):
+            # The later message can be acknowledged by now, so the subjects show nothing.
+            is_unbounded = rules.rollups or limit != self._old.max_msgs_per_subject
+            return self.removed if is_unbounded else min(self.removed, self._new)
         if not self._now.messages:
             return self.removed if rules.objects and a.subjects < 2 else 0  # the chunks of an aborted upload
         if rules.objects:

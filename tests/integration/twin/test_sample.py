@@ -153,6 +153,22 @@ def test_a_point_in_time_has_a_job_that_reached_max_deliver_before_a_partial_pur
     require_equal_twins("moment-after-partial-purge")
 
 
+@pytest.mark.parametrize(
+    "name",
+    [
+        *(
+            "recreated-sourcing-stream",
+            "overwritten-by-source",
+            "queue-with-subject-limit",
+            "drained-queue-after-restart",
+        ),
+        *(pytest.param(one, marks=pytest.mark.slow) for one in ("recreated-interest-stream", "purged-bucket")),
+    ],
+)
+def test_each_warning_has_a_reason(name):
+    require_equal_twins(name)
+
+
 def require_equal_twins(name, **changes):
     path = Path(__file__).with_name("cases") / f"{name}.json"
     case = Case.load(path, **changes)

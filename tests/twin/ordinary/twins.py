@@ -23,7 +23,8 @@ _RARELY = (False, False, False, True)
 class OrdinaryTwins(Twins):
     """`taken`: what the workers of the second twin got between a loss and its merge. `requested`: what `redeliver` may
     repeat. `declared_twice`: streams that were declared again before they had a consumer. `unlogged`: queues and
-    buckets that an apply has recreated. No merge log shows that they kept their messages.
+    buckets that an apply has recreated, or that were merged from the off-site copy. No merge log in the repository shows
+    that they have their messages.
     """
 
     verbs = VERBS
@@ -260,6 +261,8 @@ async def merge(twins, backup, busy, noticed_late, in_parts=False):
         await twins.recover(backup, ORDINARY_MERGE, [name], **options, streams=[name], since=since)
         await twins.scheduled_job(backup, reborn)
     await twins.recover(backup, ORDINARY_MERGE, live, **options)
+    if twins.host.source != twins.host.repository:
+        twins.unlogged |= {name for name in reborn if _turns_over(backup.pictures[name])}
     # The operator follows the warning about skipped work, so in the end none may be lost.
     if skipped := [name for name in live if twins.excuses.granted("work_lost", name)]:
         twins.excuses.revoke("work_lost")

@@ -360,6 +360,7 @@ class PushReader:
         """Stop listening. The server then deletes the consumer."""
         inbox, self._inbox, self.lasting = self._inbox, None, False
         if inbox is not None:
+            self._js.abandoned_at = time.monotonic()
             await inbox.close()
 
     def _take(self, subject: bytes, reply: bytes, header: bytes, payload: bytes) -> t.Awaitable[t.Any] | None:

@@ -65,7 +65,7 @@ async def has_unseen_copies(js: JetStream, target: Target) -> bool:
     if not may_have_unseen_copies(js, target):
         return (js.clustered or js.linked) and target.unlisted_domain
     with meter.waiting("Checking for mirrors and sourcing streams in other accounts"):
-        left = max(_ABANDONED - (time.monotonic() - target.seen_at), 0.0)
+        left = max(_ABANDONED - (time.monotonic() - max(target.seen_at, js.abandoned_at)), 0.0)
         return await until(count, lambda found: found <= 0, left, pause=1.0) > 0
 
 
