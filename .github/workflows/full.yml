@@ -43,6 +43,8 @@ jobs:
     env:
       NATSOPS_SEED: ${{ needs.parts.outputs.seed }}
       PART: ${{ matrix.part }}
+      # Each job has a machine of its own, so that of the coverage has to measure the tests again.
+      TARGET: ${{ matrix.part == 'coverage' && 'coverage' || 'test-full' }}
       # These parts boot test hosts.
       AS_ROOT: ${{ contains(fromJSON('["coverage", "molecule", "integration-hosts"]'), matrix.part) }}
     steps:
@@ -56,9 +58,9 @@ jobs:
           python-version-file: .python-version
       - run: .ci/prepare-runner
       - if: env.AS_ROOT == 'false'
-        run: make test-full PARTS="$PART"
+        run: make "$TARGET" PARTS="$PART"
       - if: env.AS_ROOT == 'true'
-        run: sudo -EH env "PATH=$PATH" make test-full PARTS="$PART"
+        run: sudo -EH env "PATH=$PATH" make "$TARGET" PARTS="$PART"
 
   upstream:
     name: The main branch of nats-server

@@ -20,10 +20,11 @@ import coverage
 import pytest
 
 from servers import binaries
-from tiers.plugin import other_programs
+from tiers.plugin import RULES, other_programs
 from tools import checkout
 
-RECORDS = checkout.CACHE / "measured"
+#: A run of the full tier has a directory of its own.
+RECORDS = Path(os.environ.get("NATSOPS_MEASURED") or checkout.CACHE / "measured")
 SETTINGS = str(checkout.ROOT / "pyproject.toml")
 
 
@@ -69,8 +70,16 @@ class Recorder:
         self.fixture_programs[fixturedef.argname] = list(binaries.requested)[before:]
         return result
 
-    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item):
+        if item.get_closest_marker("slow") and RULES.tier(item.nodeid, slow=True) != "quick":
+            # No tier can choose it, and measuring would only make it slower.
+            os.environ.pop("COVERAGE_PROCESS_START", None)
+            self.coverage.stop()
+            try:
+                return (yield)
+            finally:
+                self.coverage.start()
         self.passed = True
         binaries.requested.clear()
         arcs = defaultdict(set)

@@ -110,6 +110,15 @@ ci:
   - integration/modules/test_batches.py
   - integration/backup/test_returned_messages.py::test_a_merge_between_two_purges[unlogged]
   - integration/tail/test_tracked_deletions.py::test_a_busy_bucket[single-3]
+  # Fences, concurrent runs, and what a restore must not drop, destroy or repeat.
+  - integration/site/test_redeclared_streams.py
+  - integration/restore/test_concurrent_runs.py
+  - integration/restore/test_unrecorded_rollback.py
+  - integration/restore/test_redeclared_sourcing_stream.py::test_an_update_during_a_merge_is_named[merged too]
+  - integration/restore/test_whole_streams.py::test_a_replicated_queue_keeps_such_a_job
+  - integration/restore/test_missing_messages.py::test_evicted_messages_of_a_v1_snapshot_do_not_return
+  - integration/restore/test_small_messages.py::test_a_damaged_v1_record_does_not_take_its_neighbours_along
+  - integration/twin/test_sample.py::test_the_old_site_gets_a_complete_safety_backup[switchover-in-memory]
   - integration/tail/test_tracked_deletions.py::test_an_audit_finds_what_the_counts_hide[single-backups]
   - integration/cluster/test_changed_since_backup.py::test_every_kind_of_change_is_kept[recreates]
   - integration/archive/test_recovery_window.py::test_a_nightly_prune_keeps_the_continuous_history_of_the_window[store]

@@ -35,13 +35,14 @@ LANES = 3
 WORKERS = 10
 # The other tests start no server, so the part `unit` runs them once for all versions.
 WITH_SERVERS = ("tests/integration", "tests/unit/servers", "tests/unit/test_demo.py")
+MEASURE = ("-p", "tiers.measure")
 # The longest parts start first.
 LONGEST = ("chaos-soak", "integration-runbooks", "chaos-matrix", "integration-restore", "integration-twin")
 
 
 @dataclass(frozen=True)
 class Part:
-    """`servers`: built beforehand, because a compiler starves elections. `alone`: its result depends on the load."""
+    """`servers`: built beforehand, because a compiler starves elections. `alone`: it runs after all earlier parts."""
 
     command: list[str]
     version: str = LINES[-1]
@@ -61,16 +62,16 @@ def parts(seed, directory):
     def make(name, *words, **options):
         found[name] = Part(["make", *(words or [name])], **options)
 
-    pytest("unit", "tests/unit", workers=tests.WORKERS)
+    pytest("unit", *MEASURE, "tests/unit", workers=tests.WORKERS)
     for folder in sorted({path.parent for path in checkout.ROOT.glob("tests/integration/*/test_*.py")}):
-        files = len(list(folder.glob("test_*.py")))
-        pytest(f"integration-{folder.name}", f"tests/integration/{folder.name}", workers=min(files, WORKERS))
+        workers = min(len(list(folder.glob("test_*.py"))), WORKERS)
+        pytest(f"integration-{folder.name}", *MEASURE, f"tests/integration/{folder.name}", workers=workers)
     for version in (*LINES[:-1], *PATCHES):
         pytest(f"server-{version}-quick", "--tier=quick", "-m", "not lines", *WITH_SERVERS, version=version, workers=4)
         pytest(f"server-{version}-lines", "-m", "lines", "tests/integration", version=version, workers=6)
     for name in ("units", "integration"):
         found[f"ansible-test-{name}"] = Part([sys.executable, "-m", "tools.ansible_test", name])
-    for name in ("lint", "sanity", "build", "docs", "molecule", "demo", "coverage", "mutants"):
+    for name in ("lint", "sanity", "build", "docs", "molecule", "demo", "mutants"):
         make(name)
     for name in ("cores", "network", "kubernetes"):
         make(name, f"test-{name}")
@@ -80,12 +81,14 @@ def parts(seed, directory):
     make("incidents", "incidents", f"INCIDENTS_ARGS=--first {seed} --seeds 200")
     make("fuzz", "fuzz", f"FUZZ_ARGS=--seed {seed}")
     make("histories", "histories", f"HISTORIES_ARGS=--first {seed}")
-    make("chaos-soak", "chaos", "CHAOS=soak")
+    make("chaos-soak", "chaos", "CHAOS=soak", "CHAOS_ARGS=--seconds 3600")
     make("chaos-matrix", "chaos", f"CHAOS_ARGS=--seed {seed} --release --ledger {directory / 'chaos-matrix.jsonl'}")
     make("chaos-operations", "chaos", "CHAOS=operations", f"CHAOS_ARGS=--seed {seed}")
     make("chaos-sites", "chaos", "CHAOS=operations", f"CHAOS_ARGS=--seed {seed} --sites")
-    make("chaos-answers", "chaos", "CHAOS=answers", f"CHAOS_ARGS=--seed {seed}")
+    make("chaos-answers", "chaos", "CHAOS=answers", f"CHAOS_ARGS=--seed {seed} --seconds 600")
+    # Its counts of round trips depend on the load.
     make("bench-check", alone=True)
+    found["coverage"] = Part([sys.executable, "-m", "tiers.records"], alone=True)
     return {name: found[name] for name in (*LONGEST, *found)}
 
 
@@ -139,6 +142,7 @@ class Run:
     def _start(self, name, part):
         print(f"==> {name}", flush=True)
         settings = {"NATSOPS_SEED": self.seed, "NATSOPS_TEST_VERSION": part.version, load.VARIABLE: "1"}
+        settings["NATSOPS_MEASURED"] = str(self.directory / "measured")
         with self._log(name).open("ab") as log:
             return subprocess.Popen(
                 part.command,
@@ -204,7 +208,9 @@ def main():
         shutil.rmtree(directory, ignore_errors=True)
     run = Run(directory)
     every = parts(run.seed, directory)
-    chosen = {name: every[name] for one in options.patterns for name in fnmatch.filter(every, one)}
+    # The coverage is that of the tests in these parts.
+    patterns = [*options.patterns, *(("unit", "integration-*") if "coverage" in options.patterns else ())]
+    chosen = {name: part for name, part in every.items() if any(fnmatch.fnmatch(name, one) for one in patterns)}
     print(f"NATSOPS_SEED={run.seed}", flush=True)
     versions = {part.version for part in run.due(chosen).values() if part.servers}
     if versions and steps.run(steps.tool("programs", "servers.binaries", "lines", "cli", *sorted(versions))).code:

@@ -298,7 +298,7 @@ def test_a_rejoin_stores_each_message_once(server_version: str, tmp_path: Path, 
         promotion_kit.wait_equal(a, b, "SPLIT")
         promotion_kit.run("failover", b, a, tmp_path)
         sites.link.cut()
-        oracle.ask(a, "STREAM.UPDATE.SPLIT", {**oracle.stream_info(a, "SPLIT")["config"], "subjects": ["split.>"]})
+        promotion_kit.reopen(a, "SPLIT")
         promotion_kit.publish(a, "split.a", 100, 101, 102)
         oracle.ask(a, "STREAM.UPDATE.SPLIT", {**oracle.stream_info(a, "SPLIT")["config"], "subjects": ["away"]})
         sites.link.resume()

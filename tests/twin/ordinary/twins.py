@@ -23,8 +23,8 @@ _RARELY = (False, False, False, True)
 class OrdinaryTwins(Twins):
     """`taken`: what the workers of the second twin got between a loss and its merge. `requested`: what `redeliver` may
     repeat. `declared_twice`: streams that were declared again before they had a consumer. `unlogged`: queues and
-    buckets that an apply has recreated, or that were merged from the off-site copy. No merge log in the repository shows
-    that they have their messages.
+    buckets that an apply has recreated, or that were merged from the off-site copy. No merge log in the repository
+    shows that they have their messages.
     """
 
     verbs = VERBS
