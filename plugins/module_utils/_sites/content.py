@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import dataclasses
 import itertools
 import typing as t
@@ -189,19 +188,6 @@ class Comparison:
             else:
                 high = sequence
         return low if low >= self.both.first else 0
-
-
-async def last_before(content: Content, sequence: int, time: str) -> int:
-    """The last message up to a sequence that was stored by that time; 0 if there is none, or none can be read."""
-    low, high = 0, sequence
-    while low < high:
-        middle = (low + high + 1) // 2
-        later = content.present.between(middle, high)
-        stored = ""
-        with contextlib.suppress(PermissionDeniedError, TooLargeError):
-            stored = await content.time_of(later.first) if later else ""
-        low, high = (later.first, high) if stored and time_ns(stored) <= time_ns(time) else (low, middle - 1)
-    return low
 
 
 async def parted_at(origin: Content, mirror: Content, until: int) -> int:

@@ -21,10 +21,11 @@ from ..._base.text import count, listing
 from ..._base.times import format_ns, now
 from ..._base.waiting import Deadline
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
+from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, TooLargeError
 from ..._nats.kv import StaleError
 from ..._nats.metadata import STAND_IN
 from ..._nats.model import StreamInfo, is_queue
+from ..._nats.search import around
 from ..._nats.session import Session
 from ..._repository.errors import BackupError
 from ..._restore.finalize import interest_notes
@@ -32,7 +33,8 @@ from ..._restore.origins.wait import reaches_origins, wait_for_scale_up
 from ..._restore.safety_root import SafetyRoot
 from ..._snapshot.errors import FormatError
 from ..._snapshot.ranges import Ranges
-from ..content import Content, content_of, delete, deleted_at, expired, last_before, surplus
+from ..._snapshot.states import time_ns
+from ..content import Content, content_of, delete, deleted_at, expired, surplus
 from ..errors import SiteError
 from ..liveness import silence_of
 from ..members import Member, SiteBucket
@@ -311,7 +313,10 @@ async def _end_of_mirror(ready: Ready, here: Content) -> tuple[int, bool]:
     if there and there.present.common(here.present) and (other := await parted(there, here, end)) is not None:
         return (other - 1 if other else min(end, there.present.common(here.present).last)), True
     recorded = ready.member.record.origin if ready.member.record else origin
-    return await last_before(here, min(end, recorded.last_seq), recorded.last_ts), False
+    with contextlib.suppress(PermissionDeniedError, TooLargeError):
+        found = await around(here.js, here.info.name, time_ns(recorded.last_ts), 1, min(end, recorded.last_seq))
+        return (found.before.sequence if found.before else 0), False
+    return 0, False
 
 
 def _parting_notes(ready: Ready, other: int) -> list[Note]:
