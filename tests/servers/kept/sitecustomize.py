@@ -4,20 +4,18 @@
 """Python imports this file at its start, because `playbook_environment` puts its folder on the path.
 
 Every playbook packs each module with all that it imports, and every run of a module compiles that anew. This takes more
-time than the modules do. Playbooks of one test run therefore share what they packed, and what they compiled.
+time than the modules do. Playbooks of one test run therefore share what they packed, and modules what they compiled.
 """
 
 from __future__ import annotations
 
 import _imp
 import contextlib
-import importlib
 import marshal
 import os
 import sys
 import tempfile
 import zipimport
-from collections.abc import Callable
 from types import CodeType
 from typing import Any
 
@@ -37,31 +35,18 @@ def make_directory(suffix: Any = None, prefix: Any = None, dir: Any = None) -> A
         packed = os.path.join(PLACE, "packed", sys.prefix.strip(os.sep).replace(os.sep, "-"))
         os.makedirs(packed, exist_ok=True)
         os.symlink(packed, os.path.join(made, "ansiballz_cache"))
-        # Ansible's collection loader compiles each plugin in every process.
-        vars(importlib.import_module("ansible.utils.collection_loader._collection_finder"))["compile"] = compile_plugin
     return made
 
 
-def compile_plugin(source: str | bytes, filename: str, **options: Any) -> CodeType:
-    """`compile` for the collection loader."""
-    text = source.encode() if isinstance(source, str) else source
-    return _once(filename, text, lambda: compile(source, filename, **options))
-
-
 def compile_source(path: str, source: bytes, *module: str) -> CodeType:
-    """Compile a file of an archive. Python 3.15 also passes `module`."""
-    return _once(path, source, lambda: _compile(path, source, *module))
-
-
-def _once(path: str, source: bytes, make: Callable[[], CodeType]) -> CodeType:
-    """The code that was compiled from the same text, or else that of `make`."""
+    """Compile a file of an archive, or take what was compiled from the same text. Python 3.15 also passes `module`."""
     name = f"{sys.implementation.cache_tag}-{_imp.source_hash(len(source), source).hex()}"
     kept = os.path.join(PLACE, "compiled", name)
     with contextlib.suppress(OSError), open(kept, "rb") as file:
         code: CodeType = marshal.loads(file.read())
         _set_file_name(code, path)
         return code
-    code = make()
+    code = _compile(path, source, *module)
     # Another user may not write there.
     with contextlib.suppress(OSError):
         os.makedirs(os.path.dirname(kept), exist_ok=True)
