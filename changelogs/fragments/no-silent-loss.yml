@@ -16,3 +16,7 @@ bugfixes:
   - Restore - if a failed merge could not record its rollback, the next run repeats no finished job, or warns of it.
   - jetstream_account_recover - a rerun creates the consumers that a failed run had left out.
   - Backup - a job that ``max_msgs_per_subject`` has replaced no longer counts as purged.
+  - >-
+    Restore, desired state - before nats-server 2.15, a stream that got its replicas and its subjects in one update could
+    accept no messages, or store each one twice.
+  - Sites - a failover no longer times out on a slow link if the messages are large.

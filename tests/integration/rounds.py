@@ -11,6 +11,7 @@ import hashlib
 import json
 import re
 import time
+import weakref
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -27,6 +28,8 @@ Result = dict[str, Any]
 Picture = dict[str, dict[str, Any]]
 ask = oracle.ask
 
+_restored_at = weakref.WeakKeyDictionary()
+
 
 def module(
     name: str, endpoint: Endpoint, path: Path, *, check: bool = False, ok: bool = True, **options: Any
@@ -41,6 +44,8 @@ def module(
         diff=True,
         timeout=timeout,
     )
+    if name.endswith("_restore") and result.get("changed") and not check:
+        _restored_at[endpoint] = time.monotonic()
     assert bool(result.get("failed")) != ok, result.get("msg") or result
     return result
 
@@ -105,7 +110,13 @@ def delete(endpoint: Endpoint, names: Iterable[str], user: str = "app") -> None:
 
 
 def delete_all(endpoint: Endpoint, user: str = "app") -> None:
-    """Delete every stream of the account; the last made first, so that nothing copies meanwhile."""
+    """Delete every stream of the account; the last made first, so that nothing copies meanwhile.
+
+    Server bug `deleted_consumer_returns`: 5 s after a restore, a cluster assigns its consumers again. That would damage
+    the consumers of the same names in the next test.
+    """
+    if isinstance(endpoint, Cluster) and endpoint in _restored_at:
+        time.sleep(max(0.0, _restored_at.pop(endpoint) + 5.5 - time.monotonic()))
     delete(endpoint, oracle.stream_names(endpoint, user), user)
 
 

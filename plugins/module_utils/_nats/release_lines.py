@@ -334,6 +334,11 @@ class Line:
         """After the restore of a replicated stream, one server fails /healthz until it restarts (nats-server 7019)."""
         return self.version < (2, 11, 6)
 
+    @property
+    def scale_up_breaks_subjects(self) -> bool:
+        """If one update replicates a stream and changes its subjects, it can store a message never or several times."""
+        return self.version < (2, 15)
+
     def rewinds(self, config: t.Mapping[str, t.Any]) -> bool:
         """An R1 mirror that reconnects to a shorter origin takes on its last sequence, and hides later messages."""
         is_r1_mirror = bool(config.get("mirror")) and replicas_of(config) == 1

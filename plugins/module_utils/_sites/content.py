@@ -28,6 +28,8 @@ from .._snapshot.sources import Copied
 from .._snapshot.states import time_ns
 
 _AT_ONCE = 64
+# Bytes of messages that are requested at once. All of them have to cross the link within the timeout of one request.
+_IN_FLIGHT = 1 << 20
 # Besides the newest and the oldest common message, so many between them are compared.
 _SAMPLES = 14
 # A mirror strips the conditions of a publisher, such as those of kv.create, and the marks of a batch.
@@ -60,10 +62,16 @@ class Content:
         """The last sequence that the stream ever had."""
         return self.info.last_seq
 
+    @property
+    def at_once(self) -> int:
+        """How many of its messages to request at once."""
+        state = self.info.state
+        return max(1, min(_AT_ONCE, _IN_FLIGHT * state.messages // max(state.bytes, 1)))
+
     async def read(self, sequences: Ranges, *, payload: bool = True) -> t.AsyncIterator[StoredMessage]:
         """Those of these messages that still exist, in order. A consumer would take them from a work queue."""
         name, numbers = self.info.name, sequences.each()
-        while some := list(itertools.islice(numbers, _AT_ONCE)):
+        while some := list(itertools.islice(numbers, self.at_once)):
             with meter.waiting(f"Reading {count(sequences.count, 'message')} of {name}"):
                 found = await asyncio.gather(*(self.js.message(name, one, payload=payload) for one in some))
             for message in filter(None, found):
@@ -165,8 +173,12 @@ class Comparison:
         first, last = self.both.first, self.both.last
         step = max((last - first) // (_SAMPLES + 1), 1)
         wanted = sorted({self._at_most(sequence) for sequence in (*range(first, last, step), last)})
-        equal = await asyncio.gather(*(self.equal(sequence) for sequence in wanted))
-        return next((sequence for sequence, same in zip(wanted, equal) if not same), 0)
+        at_once = min(self._one.at_once, self._other.at_once)
+        for some in (wanted[start : start + at_once] for start in range(0, len(wanted), at_once)):
+            equal = await asyncio.gather(*map(self.equal, some))
+            if not all(equal):
+                return some[equal.index(False)]
+        return 0
 
     async def last_equal(self) -> int:
         """The newest sequence up to which both streams are the same; 0 if even the oldest messages differ.

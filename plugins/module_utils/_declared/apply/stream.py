@@ -32,6 +32,7 @@ from ..._repository.checks.compare import by_states
 from ..._repository.errors import VerificationError
 from ..._repository.manifest import source_key
 from ..._restore.live.claims import Claim, Release, unclaimed
+from ..._restore.live.configuration import replicate_first
 from ..._restore.live.fence import give_subjects_back
 from ..._restore.live.marker import RestoreLock, marker_of
 from ..._restore.live.reservation import end_reservation
@@ -243,6 +244,7 @@ async def _update(js: JetStream, live: StreamInfo, wanted: Json) -> StreamInfo:
     config = with_notes(request({**now.config, **{one.name: one.after for one in differing}}), now.config)
     if js.clustered and any(one.name in MOVING for one in differing):
         config = with_note(config, SETTLING)
+    await replicate_first(js, now, config)
     try:
         info = await js.update_stream(body(js, config))
         tracker.record()

@@ -11,13 +11,15 @@ warning names it.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import typing as t
 
+from ..._base.changes import tracker
 from ..._base.notes import Note
-from ..._base.waiting import retried
+from ..._base.waiting import retried, until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import ELECTION_ROUND, Json, StreamInfo, replicas_of
 from ..._nats.normal import stream_changes
 from ..._nats.space import NO_RESOURCES, STALE_STATS, is_stale
 from ..._repository.checks.compare import MARKER
@@ -49,9 +51,33 @@ async def restore_config(
         await (wait_for_data if opens else wait_for_replicas)(js, info, timeout)
         await wait_for_consumers(js, info.name, (), timeout)
     try:
+        await replicate_first(js, info, wanted)
         return await _update(js, wanted), []
     except ApiError:
         return await _one_by_one(js, info, wanted)
+
+
+async def replicate_first(js: JetStream, info: StreamInfo, wanted: Json) -> None:
+    """Give a stream with one replica its others, if the update to `wanted` would also change its subjects.
+
+    The first election would race with that update, and leave no subscription to the subjects, or several.
+    """
+    replicas, same = (
+        replicas_of(wanted),
+        sorted(info.config.get("subjects") or ()) == sorted(wanted.get("subjects") or ()),
+    )
+    if same or not (js.line.scale_up_breaks_subjects and replicas_of(info.config) == 1 < replicas):
+        return
+    await _update(js, {**info.config, "num_replicas": replicas})
+    tracker.record()
+
+    async def is_led() -> bool:
+        with contextlib.suppress(ApiError, RequestTimeoutError):
+            group = (await js.stream_info(info.name)).cluster or {}
+            return bool(group.get("leader") and group.get("replicas"))
+        return False
+
+    await until(is_led, bool, 2 * ELECTION_ROUND, pause=0.1)
 
 
 async def _update(js: JetStream, config: Json) -> StreamInfo:
