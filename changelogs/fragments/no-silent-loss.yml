@@ -19,4 +19,5 @@ bugfixes:
   - >-
     Restore, desired state - before nats-server 2.15, a stream that got its replicas and its subjects in one update could
     accept no messages, or store each one twice.
+  - Restore - in a cluster, a restored stream could store every new message twice.
   - Sites - a failover no longer times out on a slow link if the messages are large.

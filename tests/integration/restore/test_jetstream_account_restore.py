@@ -137,6 +137,20 @@ def test_nothing_is_copied_twice_in_a_cluster(make_cluster: MakeCluster, tmp_pat
     assert not rounds.restore_account(cluster, tmp_path / "APP", replicas=3, streams=followers)["changed"]
 
 
+@pytest.mark.slow
+@pytest.mark.lines
+def test_a_cluster_subscribes_once_to_the_subjects_of_each_stream(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    """With a second subscription, it stores each message twice. That was a race, so this restores many streams."""
+    cluster, names = make_cluster(), [f"S{number}" for number in range(100)]
+    rounds.create_streams(cluster, names, num_replicas=1)
+    rounds.backup_account(cluster, tmp_path / "APP")
+    rounds.delete_all(cluster)
+    rounds.restore_account(cluster, tmp_path / "APP", replicas=3)
+    listed = [node.monitor("/subsz?subs=1&acc=APP&limit=10000").get("subscriptions_list", ()) for node in cluster.nodes]
+    subjects = [one["subject"] for own in listed for one in own]
+    assert [name for name in names if subjects.count(f"{name}.>") != 1] == []
+
+
 def test_a_failing_stream_does_not_block_the_others(server: Server, tmp_path: Path) -> None:
     make_streams(server, ["EMPTY", "GAPS", "PLAIN"])
     rounds.backup_account(server, tmp_path / "APP")

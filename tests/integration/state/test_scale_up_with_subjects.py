@@ -13,13 +13,6 @@ from integration.expect import works
 NAMES = [f"S{number}" for number in range(12)]
 
 
-def require_each_message_once(cluster):
-    for name in NAMES:
-        rounds.publish(cluster, f"{name}.new", b"message")
-    cluster.settle()
-    assert [rounds.messages(cluster, name) for name in NAMES] == [1] * len(NAMES)
-
-
 @pytest.mark.lines
 def test_a_declaration(make_cluster):
     cluster = make_cluster()
@@ -27,16 +20,7 @@ def test_a_declaration(make_cluster):
         rounds.create_stream(cluster, name, subjects=[f"old.{name}"], num_replicas=1)
     streams = [{"name": name, "subjects": [f"{name}.>"], "num_replicas": 3} for name in NAMES]
     works("jetstream_account_apply", {**cluster.connection(), "declared": {"streams": streams}})
-    require_each_message_once(cluster)
-
-
-@pytest.mark.lines
-def test_the_restore_of_origins(make_cluster, tmp_path):
-    """An origin arrives with one replica and without its subjects."""
-    cluster = make_cluster()
-    rounds.create_streams(cluster, NAMES, num_replicas=1)
-    rounds.create_stream(cluster, "ALL", num_replicas=1, sources=[{"name": name} for name in NAMES])
-    rounds.backup_account(cluster, tmp_path / "APP")
-    rounds.delete_all(cluster)
-    rounds.restore_account(cluster, tmp_path / "APP", replicas=3)
-    require_each_message_once(cluster)
+    for name in NAMES:
+        rounds.publish(cluster, f"{name}.new", b"message")
+    cluster.settle()
+    assert [rounds.messages(cluster, name) for name in NAMES] == [1] * len(NAMES)

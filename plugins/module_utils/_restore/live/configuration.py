@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import time
 import typing as t
 
 from ..._base.changes import tracker
@@ -29,6 +30,9 @@ from .consumers import wait_for_consumers
 
 _ATTEMPTS = 4
 _PAUSE = 0.5
+# Seconds. A cluster responds to a restore some milliseconds before it activates the stream, and no response shows that
+# step. An update in between makes it subscribe to the new subjects twice, and store every message twice.
+_ACTIVATION = 0.2
 
 
 async def restore_config(
@@ -39,6 +43,8 @@ async def restore_config(
     Interest retention is set last, after every replica has every consumer. A replica without a consumer would drop the
     messages for it. Raises RestoreError if the server refuses every update.
     """
+    if js.clustered and info.name in js.restored:
+        await asyncio.sleep(js.restored[info.name] + _ACTIVATION - time.monotonic())
     replicas = int(wanted.get("num_replicas") or 1)
     # With allow_direct, every replica answers readers, also one that has no data yet.
     opens = wanted.get("allow_direct") and not info.config.get("allow_direct")
