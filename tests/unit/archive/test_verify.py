@@ -180,6 +180,15 @@ def test_the_end_of_a_large_archive(payload):
         assert report.last_message is None
 
 
+@pytest.mark.parametrize("time_ns", [1 << 57, 1 << 61])
+def test_a_binary_payload_that_ends_like_an_entry(time_ns):
+    lookalike = writers.natsarc.write_entry(b"other", time_ns, 3, b"", b"tail")
+    cut = large_v2(bytes(300_000) + lookalike + bytes(5) + b"rest")[:-9]
+    assert check(s2.encode_stored(cut, 1 << 18)).problems
+    whole = check(s2.encode_stored(large_v2(bytes(300_000) + lookalike), 1 << 18))
+    assert whole.last_message == {"sequence": 6, "subject": "big", "time_ns": writers.TIME + 6}
+
+
 @pytest.mark.parametrize("wrong", [False, True])
 def test_an_end_that_quick_cannot_prove_is_settled(tmp_path, wrong):
     raw = large_v2(bytes(5 * MIB), 2)

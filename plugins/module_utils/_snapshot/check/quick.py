@@ -46,6 +46,8 @@ _NEAR_END = 64 * 1024
 # The times of the years 1975 to 2116 have nine bytes as a varint. The length of the name ends in the byte before.
 _TIME = re.compile(rb"(?<=[\x00-\x7f])[\x80-\xff]{8}[\x01-\x7f]")
 _LONGEST_NAME_LENGTH = 3
+# Nanoseconds by which the clocks of two stream leaders may differ. With more, settle_end finds the last message.
+_CLOCK_SKEW = 3600 * 10**9
 
 
 def _once(decode: Callable[[Frame], bytes]) -> Callable[[Frame], bytes]:
@@ -401,5 +403,8 @@ class QuickV2:
             return None
         first = self.order.first
         if first is None or not first.sequence <= sequence <= self.order.most:
+            return None
+        # A binary payload can end like an entry by chance, but hardly with a time from the life of the stream.
+        if not first.time_ns - _CLOCK_SKEW <= time_ns <= max(first.time_ns, self.order.state_time) + _CLOCK_SKEW:
             return None
         return Entry(data[pos : pos + name_size], time_ns, sequence, header, payload, None, None, start)
