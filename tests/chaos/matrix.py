@@ -19,6 +19,7 @@ import re
 import signal
 import sys
 import time
+import traceback
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -108,6 +109,17 @@ def strike(fault: str, scene: Scene, running: ModuleProcess) -> str:
 
 def play(case: Case, version: str) -> bool:
     """Play a case; false if the run did not come to its point. Raises AssertionError."""
+    with Stage(version) as stage:
+        scene = None
+        try:
+            scene = VERBS[case.verb](stage)
+            return _judge(case, stage, scene)
+        except Exception as error:
+            error.add_note(stage.verdict(error, str(case), touched=scene is not None))
+            raise
+
+
+def _judge(case: Case, stage: Stage, scene: Scene) -> bool:
     reached = False
 
     def at(point: Point, running: ModuleProcess) -> str:
@@ -118,46 +130,44 @@ def play(case: Case, version: str) -> bool:
         # A full disk stays full.
         return "ENOSPC" if reached and case.fault == "ENOSPC" and point.place.endswith(NEED_ROOM) else ""
 
-    with Stage(version) as stage:
-        scene = VERBS[case.verb](stage)
-        first = drive(scene.module, scene.options, at)
-        require_clear(first)
-        if isinstance(scene.endpoint, Cluster) and case.fault in ("server_killed", "leader_moved"):
-            time.sleep(15)  # elections
-        step = "after the fault"
-        try:
-            # A hold does not fail for one stream, so that the removal can go on. Its result must name that stream.
-            held = first.get("streams", ()) if first and scene.module == "account_hold" else ()
-            warned = {one["code"] for one in (first or {}).get("warning_details", ())}
-            skipped = case.fault == "EACCES" and scene.denied in warned
-            if first and not first.get("failed") and not skipped and all(one["status"] != "failed" for one in held):
-                step = "the run ended well, but"
-                scene.done()
-            elif scene.always:
-                scene.always()
-            step = "the next run"
-            run(scene.module, **scene.options)
+    first = drive(scene.module, scene.options, at)
+    require_clear(first)
+    if isinstance(scene.endpoint, Cluster) and case.fault in ("server_killed", "leader_moved"):
+        time.sleep(15)  # elections
+    step = "after the fault"
+    try:
+        # A hold does not fail for one stream, so that the removal can go on. Its result must name that stream.
+        held = first.get("streams", ()) if first and scene.module == "account_hold" else ()
+        warned = {one["code"] for one in (first or {}).get("warning_details", ())}
+        skipped = case.fault == "EACCES" and scene.denied in warned
+        if first and not first.get("failed") and not skipped and all(one["status"] != "failed" for one in held):
+            step = "the run ended well, but"
             scene.done()
-            if scene.then:
-                step = "after the last run"
-                scene.then()
-            left = [name for name in faults.hidden(stage.root) if not STAYS.search(name)]
-            # The directory for the notes about held streams stays, but no note may.
-            left = [name for name in left if not name.endswith("-held") or any((stage.root / name).glob("[!.]*"))]
-            if case.point.startswith("repository.directory.exit:rmdir"):
-                # The disk refused to remove an empty directory, and a run with nothing to do does not look there.
-                left = [name for name in left if not (stage.root / name).is_dir() or any((stage.root / name).iterdir())]
-            if case.point.startswith("repository.lock_file.release:unlink") and first and not first.get("failed"):
-                # The same for the lock of a backup that no later run writes to.
-                left = [name for name in left if not re.search(r"/\.replaced-[^/]+\.natsops-lock$", name)]
-            for stream in oracle.ask(scene.endpoint, "STREAM.LIST")["streams"] if scene.endpoint else ():
-                notes = set(stream["config"].get("metadata") or ())
-                left += [key for key in notes if key.startswith("natsops")]
-            assert not left, f"leftovers: {left}"
-        except AssertionError as failure:
-            raise AssertionError(
-                f"{step}: {failure}\n    first run: {first.get('msg') if first else 'killed'}"
-            ) from failure
+        elif scene.always:
+            scene.always()
+        step = "the next run"
+        run(scene.module, **scene.options)
+        scene.done()
+        if scene.then:
+            step = "after the last run"
+            scene.then()
+        left = [name for name in faults.hidden(stage.root) if not STAYS.search(name)]
+        # The directory for the notes about held streams stays, but no note may.
+        left = [name for name in left if not name.endswith("-held") or any((stage.root / name).glob("[!.]*"))]
+        if case.point.startswith("repository.directory.exit:rmdir"):
+            # The disk refused to remove an empty directory, and a run with nothing to do does not look there.
+            left = [name for name in left if not (stage.root / name).is_dir() or any((stage.root / name).iterdir())]
+        if case.point.startswith("repository.lock_file.release:unlink") and first and not first.get("failed"):
+            # The same for the lock of a backup that no later run writes to.
+            left = [name for name in left if not re.search(r"/\.replaced-[^/]+\.natsops-lock$", name)]
+        for stream in oracle.ask(scene.endpoint, "STREAM.LIST")["streams"] if scene.endpoint else ():
+            notes = set(stream["config"].get("metadata") or ())
+            left += [key for key in notes if key.startswith("natsops")]
+        assert not left, f"leftovers: {left}"
+    except AssertionError as failure:
+        raise AssertionError(
+            f"{step}: {failure}\n    first run: {first.get('msg') if first else 'killed'}"
+        ) from failure
     return reached
 
 
@@ -200,7 +210,7 @@ def main() -> int:
         try:
             known[case] = "passed" if play(case, options.version) else "not reached"
         except Exception as failure:  # each failure is reported, and the other cases go on
-            known[case], why = "failed", str(failure) or repr(failure)
+            known[case], why = "failed", "".join(traceback.format_exception(failure, limit=-2, chain=False))
             print(f"make chaos CHAOS_ARGS='--version {options.version} --case {case}'\n    {why}", flush=True)
         with ledger.open("a") as file:
             file.write(json.dumps({"case": case, "end": known[case], "why": why}) + "\n")

@@ -31,7 +31,7 @@ from integration.cluster import kit
 from integration.site import promotion_kit
 from integration.traffic import Publisher, Worker
 from servers import Cluster, Options, oracle, wait_for
-from servers.ansible import CHECKOUT, ModuleProcess
+from servers.ansible import ModuleProcess
 from servers.sites import Sites
 
 BUSY = ("A", "B")
@@ -344,13 +344,10 @@ def main() -> int:
                     print(f"{time.monotonic() - started:.0f} s, seed {seed}, step {number}: {name}", flush=True)
                     history.step(number, name)
                     history.check()
-            except Exception:  # each failure is reported, and the other seeds go on
+            except Exception as error:  # each failure is reported, and the other seeds go on
                 traceback.print_exc()
+                print(stage.verdict(error, f"operator-{seed}", touched=history is not None), flush=True)
                 failed.append(seed)
-                if isinstance(history, History):
-                    logs = CHECKOUT / ".cache" / f"chaos-operator-{seed}.log"
-                    logs.write_text(history.cluster.log())
-                    print(f"The logs of the servers are in {logs}.", flush=True)
         seed += 1
     print(f"Seeds {options.seed} to {seed - 1} in {time.monotonic() - started:.0f} s. Failed: {failed or 'none'}.")
     return bool(failed)

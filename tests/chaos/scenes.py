@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import tempfile
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -17,6 +18,9 @@ from chaos.driver import Result, full_name
 from integration import faults
 from servers import Cluster, Options, Server, oracle, wait_for
 from servers.ansible import run_module
+from servers.sites import Sites
+from tools.blame import ProductError, blame
+from tools.checkout import CACHE
 
 STREAMS = ("A", "B")
 
@@ -42,7 +46,8 @@ def run(module: str, **options: Any) -> Result:
     """Run a module that must succeed."""
     given = {key: str(value) if isinstance(value, Path) else value for key, value in options.items()}
     result = run_module(full_name(module), given, timeout=400)
-    assert not result.get("failed"), f"{module}: {result.get('error')}: {result['msg']}"
+    if result.get("failed"):
+        raise ProductError(f"{module}: {result.get('error')}: {result['msg']}")
     return result
 
 
@@ -105,6 +110,23 @@ class Stage(contextlib.ExitStack):
         self.version = version
         self.root = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="natsops-chaos-")))
         self.account = self.root / "backups" / "APP"
+        self._servers: list[Server | Cluster] = []
+
+    def enter_context(self, cm: Any) -> Any:
+        if isinstance(cm, (Server, Cluster)):
+            self._servers.append(cm)
+        entered = super().enter_context(cm)
+        if isinstance(cm, Sites):
+            self._servers += [cm.origin, cm.standby]
+        return entered
+
+    def verdict(self, error: Exception, name: str, *, touched: bool) -> str:
+        """Say whose defect a failure shows, and keep the logs of the servers under this name."""
+        log = "\n".join(one.log() for one in self._servers)
+        path = CACHE / "chaos" / (re.sub(r"[^\w.-]+", "-", name) + ".log")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(log, encoding="utf-8")
+        return f"A defect of the {blame(error, touched=touched, log=log)}. Server logs: {path}"
 
     def filled(self, size: int = 1) -> Any:
         """A server or cluster with two streams. One consumer has read some messages."""

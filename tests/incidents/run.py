@@ -23,6 +23,7 @@ from lifetime.run import use_collection
 from servers.binaries import DEFAULT_SERVER, nats_server
 from servers.config import Options
 from servers.server import Server
+from tools.blame import blame
 from tools.checkout import CACHE, ROOT
 
 from .draws import Step, draw
@@ -76,9 +77,10 @@ def play(options: argparse.Namespace, directory: Path, seed: int) -> Outcome:
                     outcome.add(game.judge.findings[known:])
                     for one in game.judge.findings[known:]:
                         log(f"  FINDING {one.label}. {one.detail}")
-        except Exception:  # the findings so far, and the other seeds, still count
+        except Exception as error:  # the findings so far, and the other seeds, still count
             log(traceback.format_exc())
-            outcome.add([Finding("test", "aborted", "exception", traceback.format_exc(limit=-1, chain=False))])
+            blamed = blame(error, touched=bool(outcome.lines), log=game.world.endpoint.log())
+            outcome.add([Finding(blamed, "aborted", "exception", traceback.format_exc(limit=-1, chain=False))])
         finally:
             game.world.endpoint.close()
         log(f"CPU milliseconds: {dict(game.host.cpu)}")

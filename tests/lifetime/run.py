@@ -20,6 +20,7 @@ import traceback
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
+from tools.blame import blame
 from tools.checkout import CACHE, ROOT
 
 from . import traffic
@@ -41,9 +42,9 @@ def play(options: argparse.Namespace, seed: int | str) -> Report:
             else:
                 layout = options.layout or ROTATION[seed % len(ROTATION)]
                 Life(seed, layout, options.plant, home, report, stack).live(options.days, options.stress or 1)
-        except Exception:  # the findings so far, and the other seeds, still count
+        except Exception as error:  # the findings so far, and the other seeds, still count
             report.log(traceback.format_exc())
-            report.add([Finding("aborted", traceback.format_exc(limit=-1))])
+            report.add([Finding(f"aborted_by_{blame(error)}", traceback.format_exc(limit=-1))])
         shutil.rmtree(options.logs / str(seed), ignore_errors=True)
         if report.findings:
             shutil.copytree(home, options.logs / str(seed), symlinks=True)

@@ -12,7 +12,7 @@ from dataclasses import asdict, dataclass, field
 PHASES = ("early", "middle", "late", "losses", "away", "after")
 
 
-class Fault(Exception):
+class Fault(AssertionError):
     """The judge objects. Shrinking keeps the `kind`."""
 
     def __init__(self, kind, text):
@@ -20,7 +20,7 @@ class Fault(Exception):
         self.kind = kind
 
 
-class Void(Exception):
+class Void(AssertionError):
     """A twin has failed that the collection has not touched, so the case says nothing about the collection."""
 
 

@@ -12,7 +12,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
+from tools.blame import blame
+
 from .apply import ApplyStory, ApplyTwins
+from .case import Void
 from .deployments.story import DeploymentStory
 from .deployments.twins import DeploymentTwins
 from .draw import BackupStory
@@ -60,6 +63,8 @@ def play(case, collections):
             await twins.play()
         except Exception as error:  # whatever it is, it is reported with its case
             twins.complaints = [*twins.first.system.complaints(), *twins.second.system.complaints()]
+            touched = twins.touched and not isinstance(error, Void)
+            twins.blamed = blame(error, touched=touched, log="\n".join(twins.complaints))
             return error
         finally:
             await twins.inspector.system.stop()

@@ -33,7 +33,7 @@ def kind_of(error):
 def report(case, twins, error, lines=40):
     """The case, the end of what happened, and what is wrong."""
     text = str(error) if isinstance(error, Fault) else "".join(traceback.format_exception(error, limit=-5))
-    return "\n".join([str(case), *(line[:1200] for line in twins.log[-lines:]), f"FAULT {text}"])
+    return "\n".join([str(case), *(line[:1200] for line in twins.log[-lines:]), f"FAULT of the {twins.blamed}: {text}"])
 
 
 def keep(words, ending, text):
@@ -75,7 +75,8 @@ class Run:
                 (self.voids if isinstance(error, Void) else self.faults).append((case, words, twins, error))
                 # A race may not show again, so all that is known of it is kept at once.
                 keep(words, ".log", "\n".join([report(case, twins, error, len(twins.log)), *twins.complaints]))
-                print(f"{words}: {str(error)[:300] if isinstance(error, Fault) else repr(error)[:300]}", flush=True)
+                text = str(error) if isinstance(error, Fault) else repr(error)
+                print(f"{words}: {twins.blamed}: {text[:300]}", flush=True)
 
     def explain(self, case, words, twins, error):
         """Print a fault with its smallest case. Whether it shows again changes nothing: the run has failed."""

@@ -117,11 +117,11 @@ class System:
             self.endpoint = None
 
     def complaints(self):
-        """The last warnings and errors in the logs of the servers."""
+        """The last warnings, errors and crashes in the logs of the servers."""
         return [
-            f"{self.name} {node.name}: {line}"
+            f"{line} ({self.name} {node.name})"
             for node in (self.nodes if self.endpoint else ())
-            for line in [one for one in node.log().splitlines() if "[WRN]" in one or "[ERR]" in one][-5:]
+            for line in re.findall(r"^(?:.*\[(?:WRN|ERR)\]|panic: |fatal error: ).*", node.log(), re.MULTILINE)[-5:]
         ]
 
     def forget(self):

@@ -86,8 +86,8 @@ class Twins:
         self.excuses = Excuses()
         self.loose, self.lost, self.reborn, self.incremental = set(), set(), {}, False
         self.backed_up, self._needless, self._judged = {}, [], {}
-        self.log, self.complaints = [], []
-        self._saved, self._touched = set(), False
+        self.log, self.complaints, self.blamed = [], [], ""
+        self._saved, self.touched = set(), False
         # With the default environment, modules are forked from the same process as those of other tests.
         self._environment = {} if collections == collections_path() else {"PYTHONPATH": str(collections)}
         self._conversions = directory / "conversions"
@@ -100,7 +100,7 @@ class Twins:
         try:
             await self.both(self.case.early)
         except Fault as fault:
-            if self._touched:
+            if self.touched:
                 raise
             raise Void(f"before any module has run: {fault}") from fault
         await self.story()
@@ -206,7 +206,7 @@ class Twins:
             await self.second.notice_loss()
 
     async def run(self, name, options, check=False):
-        self._touched = True
+        self.touched = True
         result = await asyncio.to_thread(run_module, name, options, check=check, env=self._environment, timeout=600)
         self.log.append(f"{name}: {result.get('msg')}")
         return result

@@ -25,6 +25,7 @@ from servers.binaries import DEFAULT_SERVER
 from servers.cluster import Cluster
 from servers.config import Options
 from servers.server import Server
+from tools.blame import blame
 
 
 def fails(server: Server | Cluster, seed: int, steps: list[Step], counts: Counter[str]) -> str:
@@ -32,8 +33,9 @@ def fails(server: Server | Cluster, seed: int, steps: list[Step], counts: Counte
     history = History(server, seed, counts)
     try:
         asyncio.run(asyncio.wait_for(history.play(steps), 120))
-    except Exception:  # whatever it is, the next history begins
-        return "\n".join([*history.log[-40:], traceback.format_exc(limit=-6)[-3000:]])
+    except Exception as error:  # whatever it is, the next history begins
+        verdict = f"A defect of the {blame(error, log=server.log())}."
+        return "\n".join([*history.log[-40:], traceback.format_exc(limit=-6)[-3000:], verdict])
     finally:
         nodes = server.nodes if isinstance(server, Cluster) else [server]
         for node in nodes:
