@@ -351,7 +351,7 @@ def _require_no_client_promotion(members: t.Iterable[Member]) -> None:
     if names := [one.name for one in members if one.promoted_by_client]:
         raise SiteError(
             f"Another client has promoted {listing(names)} with a stream update, so both sites accept messages. Run "
-            "jetstream_site_failover for these streams, and then jetstream_site_rejoin. Nothing was changed.",
+            "jetstream_site_failover for these streams. Then run jetstream_site_rejoin. Nothing was changed.",
             error="sites_diverged",
         )
 
