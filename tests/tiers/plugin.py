@@ -9,6 +9,7 @@ import pytest
 
 from servers import binaries
 from tiers.rules import TIERS, Rules, names
+from tools.suite import CI_SERVERS
 
 RULES = Rules()
 
@@ -62,9 +63,13 @@ def pytest_collection_modifyitems(config, items):
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item):
     result = yield
-    if item.config.option.tier == "quick" and (others := other_programs(binaries.requested)):
+    tier, others = item.config.option.tier, other_programs(binaries.requested)
+    if tier == "ci":
+        # With a cold cache, each further server costs the tier a minute.
+        others = [one for one in others if one.startswith("nats-server ") and one.split()[1] not in CI_SERVERS]
+    if tier in ("quick", "ci") and others:
         binaries.requested.clear()
-        pytest.fail(f"The quick tier has only the server under test, and this test needs {others}. Move it to ci.")
+        pytest.fail(f"This test needs {others}, which the {tier} tier does not build. Move it to the next tier.")
     return result
 
 

@@ -270,7 +270,6 @@ ci:
 - integration/backup/test_checked_places.py::test_what_a_check_needs
 - integration/backup/test_consistent.py::test_streams_and_consumers_that_come_during_the_run
 - integration/backup/test_consistent.py::test_streams_that_are_left_out
-- integration/backup/test_consumer_settings.py::test_a_queue_that_has_refused_a_consumer_in_a_cluster
 - integration/backup/test_damage.py::test_a_quick_backup_of_a_large_stream_is_found_out_later
 - integration/backup/test_damage.py::test_sequences_that_no_server_keeps[9223372036854775805-2.15.4]
 - integration/backup/test_faults_backup.py::test_disk_full[middle-V2]
@@ -418,7 +417,6 @@ ci:
 - unit/test_roles.py::test_of_a_loop_only_its_results_are_handed_on
 - unit/test_roles.py::test_readme_is_made_from_the_specification
 - unit/test_setup_page.py::test_every_library_is_listed
-- unit/test_tiers.py::test_a_failed_run_resumes_and_a_passed_run_starts_anew
 - unit/twin/test_twin_draws.py::test_every_field_is_drawn_or_excused
 - unit/twin/test_twin_draws.py::test_what_a_fault_prints_replays_its_case
 full:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from servers.binaries import LINES
 from tools import checkout, steps, tests
@@ -23,26 +24,35 @@ INCIDENTS = ("--seed", "312", "235", "288", "25")
 def main() -> int:
     checkout.link_collection()
     started = time.monotonic()
-    # pylint takes longest and uses one core, so the short steps share the other one.
-    outcomes = steps.run_side_by_side(
-        [tool("sanity", "tools.sanity", "--fast")],
-        [
-            tool("lint", "tools.lint", "--fast"),
-            tool("programs", "servers.binaries", *CI_SERVERS, "cli"),
-            tool("tarball", "tools.build"),
-            tool("ansible-test units", "tools.ansible_test", "units", "tests/unit/nats/test_pages.py"),
-            tool("ansible-test integration", "tools.ansible_test", "integration", "jetstream_stream_backup"),
-        ],
-    )
-    # The static checks are over before the first cluster starts.
-    newest = checkout.environment(NATSOPS_TEST_VERSION=LINES[-1])
-    outcomes.append(steps.run(Step("tests", tests.command("--tier=ci", "--durations=10"), environment=newest)))
-    outcomes.append(steps.run(Step("lifetime", [sys.executable, "-m", "lifetime", *LIFETIME], environment=newest)))
-    outcomes += steps.run_side_by_side(
-        [tool("molecule", "tools.molecule", "default")],
-        [Step("incidents", [sys.executable, "-m", "incidents", *INCIDENTS], environment=newest)],
-    )
+    with ThreadPoolExecutor() as pool:
+        static = [pool.submit(_when_idle, name) for name in ("sanity", "lint")]
+        outcomes = [*_tests(), *(one.result() for one in static)]
     return steps.report("ci", outcomes, time.monotonic() - started)
+
+
+def _when_idle(name: str) -> steps.Outcome:
+    """Run a static check with the CPU time that the tests leave while they wait for servers."""
+    return steps.run(Step(name, ["nice", "-n", "19", sys.executable, "-m", f"tools.{name}", "--fast"]), quiet=True)
+
+
+def _tests() -> list[steps.Outcome]:
+    newest = checkout.environment(NATSOPS_TEST_VERSION=LINES[-1])
+    return [
+        *steps.run_side_by_side(
+            [tool("programs", "servers.binaries", *CI_SERVERS, "cli")],
+            [
+                tool("tarball", "tools.build"),
+                tool("ansible-test units", "tools.ansible_test", "units", "tests/unit/nats/test_pages.py"),
+                tool("ansible-test integration", "tools.ansible_test", "integration", "jetstream_stream_backup"),
+            ],
+        ),
+        steps.run(Step("tests", tests.command("--tier=ci", "--durations=10"), environment=newest)),
+        steps.run(Step("lifetime", [sys.executable, "-m", "lifetime", *LIFETIME], environment=newest)),
+        *steps.run_side_by_side(
+            [tool("molecule", "tools.molecule", "default")],
+            [Step("incidents", [sys.executable, "-m", "incidents", *INCIDENTS], environment=newest)],
+        ),
+    ]
 
 
 if __name__ == "__main__":

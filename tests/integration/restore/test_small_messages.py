@@ -115,9 +115,9 @@ def test_incremental_and_consolidated_backups_are_compressed(server, nats_cli, t
     assert oracle.dump(server, "EVENTS") == before
 
 
-def restored_with_a_damaged_record(make_server, tmp_path):
-    """The result, and the messages before and after. The third one is damaged in the backup."""
-    server = make_server(version="2.10.29")
+@pytest.mark.parametrize("version", ["2.10.29", "2.12.15"])
+def test_a_damaged_v1_record_does_not_take_its_neighbours_along(make_server, tmp_path, version):
+    server = make_server(version=version)
     make_stream(server, "S", messages=9)
     before, path = oracle.dump(server, "S"), backed_up(server, "S", tmp_path / "backup")
     content = b"".join(map(s2.decode_frame, s2.frames_of(data_of(path))))
@@ -125,12 +125,7 @@ def restored_with_a_damaged_record(make_server, tmp_path):
     (path / "manifest.json").unlink()
     oracle.ask(server, "STREAM.DELETE.S")
     result = works("jetstream_stream_restore", {**server.connection(), "path": str(path), "until": 8})
-    return result, before, oracle.dump(server, "S")
-
-
-def test_a_damaged_v1_record_does_not_take_its_neighbours_along(make_server, tmp_path):
-    result, before, after = restored_with_a_damaged_record(make_server, tmp_path)
-    assert after == [*before[:2], *before[3:8]]
+    assert oracle.dump(server, "S") == [*before[:2], *before[3:8]]
     assert "backup_suspect" in [one["code"] for one in result["warning_details"]]
 
 
