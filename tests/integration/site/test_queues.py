@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import re
+import time
 from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -79,16 +80,22 @@ def put_worker(sites: Sites, name: str, **config: Any) -> None:
     finally:
         kit.resume(sites)
     wait_for(lambda: 0 <= oracle.stream_info(sites.standby, name)["mirror"]["active"] < 2e9, 90, "the mirror goes on")
-    # The mirror can abandon its first new consumer, which then keeps finished jobs. 2.10 does not list such consumers.
-    if a.line >= (2, 11):
-        wait_for(lambda: has_one_mirror_consumer(a, name), 90, "a single consumer of the mirror")
+    wait_for(lambda: keeps_one_mirror_consumer(a, name), 90, "a single consumer of the mirror")
 
 
-def has_one_mirror_consumer(origin, name):
-    """Whether the only hidden consumer is in use. 2.11 lists just one, but each has a subscription for flow control."""
-    bound = any(one.get("push_bound") for one in origin.streams()[name].get("direct_consumer_detail") or ())
-    subscriptions = origin.monitor("/subsz?subs=true&acc=APP")["subscriptions_list"]
-    return bound and sum(one["subject"].startswith(f"$JS.FC.{name}.") for one in subscriptions) == 1
+def keeps_one_mirror_consumer(origin, name):
+    """After a reconnection, a timer of 2.2 s can make a mirror replace its consumer. The old one keeps finished jobs.
+
+    Servers list at most one hidden consumer, but each has a subscription for flow control.
+    """
+
+    def consumers():
+        subscriptions = origin.monitor("/subsz?subs=true&acc=APP")["subscriptions_list"]
+        return [one["subject"] for one in subscriptions if one["subject"].startswith(f"$JS.FC.{name}.")]
+
+    before = consumers()
+    time.sleep(3)
+    return len(before) == 1 and consumers() == before
 
 
 def held(site: Any, name: str) -> list[int]:
