@@ -21,3 +21,5 @@ bugfixes:
     accept no messages, or store each one twice.
   - Restore - in a cluster, a restored stream could store every new message twice.
   - Sites - a failover no longer times out on a slow link if the messages are large.
+  - jetstream_peer_remove, jetstream_peer_evacuate - also wait until the new replicas of consumers and of empty streams are current.
+  - The quick check could take the end of a binary message for the last entry of a V2 snapshot.

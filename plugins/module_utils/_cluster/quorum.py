@@ -82,6 +82,11 @@ class Group:
 
     def lagging(self, target: int) -> str:
         """The replicas that have not reached a sequence, for a message; empty if all have."""
+        if not self.leader_seq:
+            # In an empty group, only the leader can tell whether a new replica has joined.
+            joining = [one.name or one.peer for one in self.replicas if not one.current]
+            if joining:
+                return f"replicating to {', '.join(joining)}"
         late = [one for one in self.replicas if (one.last_seq or 0) < target]
         return ", ".join(f"{one.name or one.peer} is at sequence {one.last_seq or 0} of {target}" for one in late)
 

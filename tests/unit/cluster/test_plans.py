@@ -664,6 +664,22 @@ def test_nobody_waits_for_a_copy_that_no_server_can_take() -> None:
     assert state.pending == {"APP > BUSY": "scaling"}
 
 
+@pytest.mark.parametrize(("last", "new"), [(10, {"last_seq": 0}), (0, {"current": False})])
+def test_a_removal_waits_for_the_new_replica_of_a_consumer(last, new):
+    alive = frozenset(FOUR) - {"n2"}
+    whole = make.group(3, "n1", "n3", "n4", alive=alive, last=last)
+
+    def pending(consumer, targets):
+        return progress(
+            make.picture(("n1", "n3", "n4"), alive, (make.stream("S", whole, consumer),)), N2, targets
+        ).pending
+
+    targets = {}
+    assert pending(make.with_replica(whole, "n4", **new), targets) == {"APP > S > c0": Mentions("n4")}
+    assert pending(whole, targets) == {}
+    assert pending(make.group(3, "n1", "n3", "n4", alive=alive, last=0), targets) == {}
+
+
 @pytest.mark.parametrize(("leads", "why"), [(False, "no leader"), (True, "n3")])
 def test_a_copy_that_nobody_has_seen_proves_no_evacuation(leads: bool, why: str) -> None:
     alive = frozenset(FOUR)

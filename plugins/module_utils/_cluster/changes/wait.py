@@ -68,7 +68,9 @@ def _why(picture: Picture, stream: Stream, item: Stream | Consumer, peer: str, t
         return (f"{text}: {old}" if old else text), bool(old)
     if group.desired:
         return (group.desired.get("status") or {}).get("description") or "move in progress", False
-    return (group.lagging(targets.setdefault(item.label, group.leader_seq)) if item.kind == "stream" else ""), False
+    target = targets.setdefault(item.label, group.leader_seq)
+    # A client can rewind or recreate a consumer meanwhile.
+    return group.lagging(target if item.kind == "stream" else min(target, group.leader_seq)), False
 
 
 def progress(picture: Picture, peer: str, targets: Targets) -> Progress:
