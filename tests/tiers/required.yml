@@ -158,7 +158,7 @@ ci:
   - integration/backup/test_shares.py::test_the_life_of_a_repository[EOPNOTSUPP]
   - integration/backup/test_shares.py::test_a_prune_waits_for_the_first_interval_of_a_continuous_backup
   - integration/backup/test_fips.py::test_an_aged_bucket_is_backed_up_verified_and_restored[2.15.4-directory]
-  - integration/backup/test_jetstream_backup_merge.py::test_a_backup_of_the_cli[2.15.4-V2-V1]
+  - integration/backup/test_jetstream_backup_merge.py::test_a_backup_of_the_cli[2.12.15-V1-V2]
   - integration/reading/test_filtered_restores.py::test_without_the_library_only_unicode_classes_are_refused
   - integration/reading/test_payload_patterns.py::test_random_patterns
   - integration/connection/test_post_quantum.py
