@@ -630,3 +630,389 @@ releases:
         name: runbook_accounts
         namespace: ''
     release_date: '2027-01-04'
+  1.4.0:
+    changes:
+      breaking_changes:
+        - A runbook that changes streams or servers refuses an extra variable that
+          names one of its options but has no effect, such as ``-e until=2``, or ``-e
+          restore_before=...`` for ``cluster_loss``. The refusal names the right variable.
+          Variables in an inventory, and those of other runbooks in a file, are not
+          affected.
+        - Payload filters reject syntax that only Python has, such as lookarounds
+          and backreferences, as the ``nats`` CLI does. Instead of a negative lookahead,
+          use ``exclude_payload_match``.
+        - Restores fail with ``stream_unloadable`` instead of deleting the files of
+          such a stream, unless ``accept_loss_of`` names it. With the system account,
+          ``backup`` and ``state`` fail too.
+        - The playbooks refuse to run if Ansible could not parse an inventory that
+          was named with ``-i``, ``ANSIBLE_INVENTORY`` or ``ansible.cfg``, or a file
+          in an inventory directory. They used to continue with the server in ``NATS_URL``.
+      bugfixes:
+        - A V1 snapshot that was written from a stream with many large gaps could
+          have blocks that span billions of sequences, each of which costs the server
+          memory.
+        - A backup chain could not be restored if a message was corrupt on the server's
+          disk, although it passed a full verification. Restores, merges, exports
+          and consolidations now return the intact messages, and warn with ``backup_suspect``.
+          This includes existing chains.
+        - A backup no longer crashes after a purge across a corrupt message.
+        - A backup or restore that a server aborts because of a slow or pausing route
+          is repeated with smaller chunks. So is a restore whose host or backup disk
+          has paused for over 5 seconds.
+        - A full backup of a key-value bucket, an object store or another stream with
+          a per-subject limit or rollups could miss the keys that were overwritten
+          during its snapshot. Such a backup now gets the changes added, which needs
+          the permissions for incremental backups. Without them, it is suspect (``overwritten``),
+          and the warning has the number of missing keys. Take new backups of busy
+          buckets.
+        - A full verification now fails for a backup chain that lacks messages of
+          its incremental backups.
+        - A merge no longer refuses a stream because a consumer is just being created
+          or deleted.
+        - A module that read hundreds of accounts could run out of file descriptors.
+        - A prune or backup no longer fails with ``locked`` during the first interval
+          of a continuous backup, or between two intervals.
+        - A recreated bucket or queue that had passed its old last sequence, and a
+          rollback that new messages had covered up, went unnoticed. Retention could
+          then delete the only backup of the lost messages.
+        - A replicated stream can be replaced or merged in a cluster that has reached
+          ``max_ha_assets``. Errors name that limit.
+        - A restore continues on the remaining servers if one crashes during the run,
+          unless that one has the only replica.
+        - A restore deletes the probe streams that an interrupted run has left on
+          a server that is down. They blocked the stream's subjects.
+        - A restore no longer sends a known corrupt V1 record to the server, which
+          could remove later revisions of its key instead.
+        - A restore repeats a transfer with a smaller window if servers with ``no_fast_producer_stall``
+          have dropped a part of it.
+        - A restore to nats-server 2.10.14 through 2.12.4 no longer fails for a consumer
+          whose own ``filter_subjects`` overlap. It names the consumer and leaves
+          it out. In an interest stream, it widens the filters instead.
+        - A restore warns with ``consumer_missing`` about a consumer that ``max_ha_assets``
+          has left without its replicas.
+        - A salvage warns with ``consumer_missing`` about each consumer on the disk
+          that the private server cannot load.
+        - A stream is no longer ``unchanged`` if its counts match its backup but other
+          messages are deleted.
+        - A stream is no longer replaced or recreated if its consumers exceed a limit
+          that was lowered after their creation, because its rollback would fail.
+        - A stream that a server has on its disk but cannot load, for example because
+          of an empty ``meta.inf``, is no longer reported as lost. ``assess`` reports
+          ``stream_unloadable`` with a remedy that keeps its messages.
+        - A stream with consumers can be backed up while the cluster has no meta leader.
+        - Account for the replicas in the reservations that nats-server 2.14.11 and
+          2.15.4 report for accounts without tiers. A restore could underestimate
+          the data in an overfull cluster.
+        - An ``age`` binary in FIPS mode is reported as such. Intact backups were
+          reported as damaged.
+        - Backup - a job that ``max_msgs_per_subject`` has replaced no longer counts
+          as purged.
+        - Backups and restores wait up to 12 seconds for a leader election, instead
+          of failing with ``no_quorum``.
+        - Backups of work queues and interest streams no longer fail while clients
+          create and delete consumers.
+        - Backups succeed on servers with a ``max_pending`` below 8 MiB, from nats-server
+          2.12.5. Older servers' errors name the limit.
+        - Before nats-server 2.14, a restore no longer fails or leaves a consumer
+          unresponsive if the cluster assigns that consumer's only replica to a crashed
+          server.
+        - Before nats-server 2.15, a backup repeats a snapshot that the server aborts
+          because the stream's limits have removed a message block.
+        - Certificates and keys in UTF-16, with indentation or on one line also load
+          with portable builds of Python, such as those of uv.
+        - Drills and salvages handle a stream whose push consumer delivers into the
+          stream's own subjects. A drill reported ``different``, and a salvage dropped
+          the consumer.
+        - Errors of object stores and webhooks name a proxy that is down or refuses
+          the request, and its HTTP status. For an object store, the error code is
+          then ``store_unreachable``.
+        - Full verifications, incremental backups of aged buckets and object locks
+          no longer crash with a Python in FIPS mode. After the upgrade, the next
+          incremental backups of an aged bucket may scan it to rebuild the cached
+          index.
+        - If an object store denied access to one account, ``jetstream_backup_copy``
+          did not copy the accounts after it.
+        - In a repository with more than 200 accounts, an account whose directory
+          is named after its ID was not always found by its name, or the other way
+          round.
+        - Incremental backups of a stream with many interior deletes, such as an aged
+          bucket, missed deleted messages that had returned if as many others were
+          deleted. All later backups lacked the former and kept the latter, and passed
+          verification. Backups now compare the deletions with the server after a
+          purge, restart or leader change, and at least hourly. On a difference they
+          take a full backup and warn with ``continuity_broken``. The first run after
+          the upgrade checks existing chains; for an object store, keep the cache
+          directory.
+        - On ansible-core 2.22, a null character in an option no longer fails with
+          ``Failed to log to syslog``.
+        - On nats-server 2.15 without encryption, a stream with ``compression`` lost
+          it for the restored messages if the run wrote a V1 snapshot, for example
+          to merge a bucket.
+        - Payload filters select the same messages as the ``nats`` CLI, in linear
+          time. Expressions such as ``(?i)\Wtest\W`` and ``order[\s-_]id`` matched
+          too many messages, and nested repetitions could run forever.
+        - Progress shows the remaining time only after the transfer rate has settled.
+        - Restore - a replicated queue, and a queue at a point in time, keep jobs
+          that had reached ``max_deliver`` before a partial purge.
+        - Restore - before nats-server 2.12.9, refuse to restore a lost stream if
+          that would destroy newer messages in its R1 mirror.
+        - Restore - if a failed merge could not record its rollback, the next run
+          repeats no finished job, or warns of it.
+        - Restore - in a cluster, a restored stream could store every new message
+          twice.
+        - Restore - messages that were evicted during a V1 snapshot no longer return
+          and fail the restore.
+        - Restore - runs take turns on a standalone server, which concurrent restores
+          can crash.
+        - Restore - undoing the rollback of a sourcing stream and its origin from
+          their safety backups copies nothing twice.
+        - Restore - warn of duplicates if a stream in a disconnected domain may source
+          from the restored one, or if an application updates a sourcing stream during
+          the run.
+        - Restore a work queue whose consumers have overlapping filters, which an
+          update can cause before nats-server 2.14.11 and 2.15.4. All jobs are restored.
+          The warning ``consumer_missing`` (cause ``filter_overlap``) names the consumer
+          that is left out. This also applies to merges, rollbacks and drills.
+        - Restore consumers with settings that only their original server version
+          accepts, such as a negative ``ack_wait`` or priority groups without a policy.
+        - Restore, desired state - before nats-server 2.15, a stream that got its
+          replicas and its subjects in one update could accept no messages, or store
+          each one twice.
+        - Restores, merges and replacements work while a minority of a stream's servers
+          is down. The stream keeps its replicas, and ``replicas_behind`` names the
+          offline server. They failed with ``replicas_unsupported``.
+        - Retention could delete the last backup of a message that had become corrupt
+          on the server, if the stream was already suspect, if a backup had missed
+          the corruption, or once the server had dropped the message.
+        - Rewriting a V1 snapshot no longer gives a corrupt message a valid checksum.
+        - Runbooks that previewed or compared with an account's login failed if its
+          password had an invisible character.
+        - Sites - a failover finishes the promotion of a mirror that an application
+          has updated, and a switchover refuses it.
+        - Sites - a failover no longer times out on a slow link if the messages are
+          large.
+        - Sites - an application's stream update on the old site can no longer lift
+          the fence. The run warns where it still could.
+        - Sites - before nats-server 2.15, a switchover or failback also takes a safety
+          backup of a stream in memory.
+        - The drill of a stream that captures advisories no longer fails. Its salvage
+          no longer adds the private server's advisories, which could displace saved
+          messages.
+        - The ends of a recovery window were rounded down, so ``restore_before`` rejected
+          the first, and chose an older backup set for the last. ``history`` now prints
+          ``oldest`` and ``newest`` as exact RFC 3339 times, and ranges are rounded
+          inward.
+        - The next backup of a stream that had changed could forget that its previous
+          backup was suspect.
+        - The progress of a runbook appears at once when the output goes to a pipe
+          or a file.
+        - The quick check could take the end of a binary message for the last entry
+          of a V2 snapshot.
+        - The restore of a V1 snapshot no longer fails with ``error restoring consumer``
+          if a client creates a consumer at that moment.
+        - With ``stream``, the event source ``advisories`` no longer delays an event
+          by a minute when its rulebook restarts.
+        - 'With ``sync_interval: always`` on nats-server 2.15, restores of small messages
+          into one replica were slow or failed with ``restore_dropped``. They now
+          send a V1 snapshot.'
+        - '``jetstream_backup_info`` and the playbooks ``verify`` and ``assess`` now
+          warn of suspect backups.'
+        - '``jetstream_kv_restore`` with ``prune`` no longer deletes keys if the backup
+          is missing messages.'
+        - assess - a restore no longer counts as accepting a later loss of the same
+          messages.
+        - assess - a saved cluster state that began after the backup's first message
+          kept the finding from naming that backup.
+        - backup - a server that cannot remove a corrupt revision of a key deletes
+          later ones at its next start. Their backup set is now protected.
+        - backup - if restored messages are lost again before their next backup, the
+          set that they came from is protected.
+        - backup_host role - it waits at most an hour for a running backup or another
+          run of the role, and each command of its test has a timeout.
+        - cluster_loss - no longer report the messages of an interest stream as lost
+          if the stream's last message had no consumer, and came within 100 ms of
+          its first.
+        - history - a partial restore of a queue no longer counts as undoing its loss,
+          and compacting a bucket is no purge.
+        - history - with many streams, the recovery point of a loss could be too early,
+          so that the printed command restored only part of the messages.
+        - jetstream_account_backup - a restored stream that the run does not select
+          is no longer said to have lost messages. Its entry in ``vanished`` has the
+          cause ``restored`` until a run backs it up.
+        - jetstream_account_hold - also recreate a stream that is already on hold
+          once its server is marked offline.
+        - jetstream_account_recover - a rerun creates the consumers that a failed
+          run had left out.
+        - jetstream_account_restore - a sourcing stream that release 1.2.0 had backed
+          up with a site fence could be restored before its origin, and then copied
+          all messages again.
+        - jetstream_backup_merge - ``format`` also converts backups of the ``nats``
+          CLI, and a second run changes nothing instead of failing. The module no
+          longer copies such a backup if it is damaged, or has messages that are newer
+          than ``before``.
+        - jetstream_backup_merge - a run without changes also removes the lock and
+          staging directory of a killed run.
+        - jetstream_cluster_info - ``consumer_position_lost`` is reported if a server
+          starts with an older disk, on which a queue still has its finished jobs.
+        - jetstream_cluster_info - a consumer that keeps up with a busy stream no
+          longer causes ``consumer_ahead_of_stream``.
+        - jetstream_cluster_info - the replicas of an idle consumer are no longer
+          reported as behind after a purge, and its position no longer as lost after
+          a leader change.
+        - jetstream_peer_remove - a stream that is assigned no new replica within
+          30 seconds, as in a renamed cluster, is returned in ``degraded`` instead
+          of causing a timeout. So ``node_loss`` goes on to restore the unreplicated
+          streams.
+        - jetstream_peer_remove, jetstream_peer_evacuate - also wait until the new
+          replicas of consumers and of empty streams are current.
+        - jetstream_stream_backup, jetstream_account_backup - without sets, a run
+          fails with ``stream_went_back`` for those newly detected losses too, instead
+          of overwriting the last backup.
+        - jetstream_stream_restore, jetstream_account_restore - warn with ``replicas_behind``
+          if a follower stops while it copies the restored messages, for example because
+          it runs out of space. Its leader goes on calling it current for 10 seconds.
+        - node_loss, quorum_loss, salvage - restore R1 streams that are older than
+          their cluster's name. For a replicated stream that gets no new replica for
+          that reason, ``assess`` prints the commands.
+        - restore - a stream without replicas can be merged although one of its messages
+          is corrupt on the server.
+        - restore - after a rollback, a merge could take a key's older value for the
+          later one, because it had the higher sequence.
+        - restore - after several rollbacks, the backups merge in any order. The merge
+          of an older one no longer hides the loss of a newer one's messages from
+          retention.
+        - restore - an incremental backup whose first message was corrupt on the server
+          no longer fails its verification.
+        - restore - the merge of a backup from before another merge could duplicate
+          the messages that had been renumbered.
+        - restore - the warning about a mirror that is ahead of its origin says if
+          the server, before 2.12.9, will damage it.
+        - restore - through a server of another JetStream domain, the origin of a
+          mirror is no longer confused with a local stream of the same name.
+        - restore role - if ``restore_streams`` names a stream that was lost before
+          the newest backup, the refusal has the command that restores it from the
+          older set. It used to suggest a stream with a similar name.
+      minor_changes:
+        - Conversions to V1, merges of buckets, and the full verification of a bucket
+          with many keys are faster.
+        - Each key of ``restore_options`` and ``cluster_loss_options`` is now also
+          a variable, such as ``restore_until``, ``restore_subjects`` or ``cluster_loss_replicas``.
+          Earlier releases ignored these names. A run refuses if a variable and its
+          key in the dictionary have different values.
+        - On Python 3.15, a module loads only the code that its run uses.
+        - Payload filters use the optional library ``google-re2``, which adds Unicode
+          classes such as ``\pL``. The role ``backup_host`` and ``execution-environment.yml``
+          install it if pip finds a wheel. Expressions with hundreds of repetitions
+          require it.
+        - Printed commands write lists without JSON, as in ``-e restore_streams=A,B``
+          and ``-e 'assess_given_up=APP>ORDERS'``.
+        - Repositories work on file systems without symbolic links, hard links, file
+          modes or locks, such as SMB shares and NFS without its lock service. Paths
+          through ``latest`` name the newest finished set even if that link is missing.
+        - Restores, merges and drills of many small messages take about half the time
+          on a standalone nats-server 2.15.3 or 2.15.4 if ``numba`` and ``cramjam``
+          are installed. They send the snapshot as V1 where that gives the same stream,
+          and first restore two small probe streams.
+        - Support operators and accounts with the post-quantum keys of nats-server
+          2.15.4. A post-quantum user seed is reported as unsupported, not as invalid.
+        - The README, the tutorial and the examples use Ansible's settings for shorter
+          output. The messages of ``backup_host`` now also appear with ``display_ok_hosts=false``.
+        - The RTO of the sizing calculator includes replication, and depends on the
+          new options ``--replicas``, ``--message-bytes`` and ``--replication-rate``.
+        - The execution environment contains the compiled modules and numba's kernels,
+          so a job no longer compiles them.
+        - The finding ``consumer_position_lost`` names the backup that has the positions,
+          and ``assess`` prints the command that restores them. ``assess_given_up``
+          accepts ``ACCOUNT > STREAM > CONSUMER`` for a consumer that was deleted
+          or rewound on purpose. The finding no longer reports positions before the
+          stream's first message.
+        - The manual is rewritten. Its task pages have the procedures, and the page
+          on limits has the rare cases.
+        - The runbooks work on four accounts at a time, and start a module once for
+          all of them. A backup of 200 small accounts takes a tenth of the time. ``assess``,
+          ``history`` and off-site copies also read or write four accounts of an object
+          store at once.
+        - Times can have AM or PM, as ``date -u`` prints them in the United States,
+          and systemd's leading day of the week.
+        - assess role - if a mirror has messages that its origin has lost and the
+          backup lacks, the finding says so, and the commands under next recover them.
+        - assess role - the terminal groups the findings by their cause, such as a
+          dead server, with what is at risk and one remedy. The JSON report still
+          has every finding.
+        - assess, history, backup, restore - report a purge, and print the command
+          that undoes it, also if a backup has run since. It is a warning (``stream_purged``)
+          that fails no run. ``assess_given_up`` accepts it.
+        - backup - the result and the report name the streams in which ordinary removal
+          can hide a purge (``unproven``).
+        - backup role - an entry of ``backup_streams`` such as ``APP>ORDERS`` applies
+          to one account.
+        - backup_host role - the proxy variables in ``backup_host_environment`` now
+          also apply to pip and to the download of nats-server. Add a package index
+          that must be reached directly to ``no_proxy``.
+        - history - compares the live streams with the newest backups if the servers
+          respond, and otherwise says that it has not. The role has the new variables
+          ``history_system`` and ``history_accounts``.
+        - jetstream_backup_drill - return ``replication_seconds``, the estimated time
+          until the streams would be fully replicated in a cluster. The report of
+          ``drill`` shows it beside the recovery time.
+        - jetstream_cluster_info - ``domain`` is also returned with account credentials.
+        - jetstream_cluster_info - new findings ``stream_purged``, ``stream_incomplete``
+          and ``loss_unproven``, and the result ``unproven`` for streams in which
+          a loss cannot be ruled out. ``purges`` counts what was purged since the
+          last backup.
+        - jetstream_cluster_info - with account credentials, each stream also has
+          its ``config``, ``created`` and message times.
+        - jetstream_stream_restore - the backup of a mirror can be merged into its
+          origin, or restored under the origin's name. The mirror's consumers are
+          then left out.
+        - jetstream_stream_restore, jetstream_account_restore - return ``available_at``
+          and ``replicated_at``, the times at which a restored stream took messages
+          again and was fully replicated. The reports of ``restore`` and ``cluster_loss``
+          have them too.
+        - jetstream_stream_restore, jetstream_account_restore - stop waiting for replicas
+          as soon as the account's storage usage shows that they have all messages.
+          An account restore also sends its first streams while it verifies the others.
+        - jetstream_stream_restore, jetstream_account_restore - the new option ``reset_consumers``
+          returns durable consumers to their backed-up positions, and leaves the stream
+          as it is. Check mode counts the messages that each would skip or receive
+          again. A reset that makes a work queue or interest stream delete messages
+          requires ``allow_data_loss``.
+        - quorum_loss, assess - the finding ``meta_single_member`` explains why a
+          lone survivor fails its health check, and warns that a restart stops JetStream
+          until another server joins. It replaces ``server_unhealthy`` in that state.
+        - restore role - ``restore_consumers`` does the same. It stops at its plan
+          until ``restore_replace_confirm`` names each queue that would delete messages.
+        - runbook roles - advice names runbooks and their variables instead of modules
+          and their options.
+        - runbook roles - every plan, refusal and failure ends with a next step. If
+          no server responds, the run names both choices, a restart and a restore,
+          with the age of the newest backup.
+      release_summary: Closes the known ways in which a backup could miss messages
+        and still pass verification. Restores work in degraded clusters, and every
+        refusal names the next step. Take new full backups of busy buckets, and read
+        ``docs/upgrading.md`` for the breaking changes.
+    fragments:
+      - complete-snapshots.yml
+      - consumers-and-spares.yml
+      - degraded-clusters.yml
+      - faster-restores.yml
+      - fenced-order.yml
+      - fips.yml
+      - ignored-input.yml
+      - keys-and-survivors.yml
+      - many-accounts.yml
+      - merge-formats.yml
+      - newer-runtimes.yml
+      - no-silent-loss.yml
+      - one-entry-point.yml
+      - one-verdict.yml
+      - payload-filters.yml
+      - plain-variables.yml
+      - quiet-output.yml
+      - replication.yml
+      - reset-consumers.yml
+      - returned-messages.yml
+      - shares-and-proxies.yml
+      - summary-1.4.0.yml
+      - unloadable-streams.yml
+    release_date: '2027-01-09'
