@@ -23,3 +23,6 @@ bugfixes:
   - Sites - a failover no longer times out on a slow link if the messages are large.
   - jetstream_peer_remove, jetstream_peer_evacuate - also wait until the new replicas of consumers and of empty streams are current.
   - The quick check could take the end of a binary message for the last entry of a V2 snapshot.
+  - >-
+    Restore, desired state - if another client recreated a stream in the instant before its fence, the new stream stayed
+    fenced. If that happened just before the deletion, the run now warns.

@@ -32,7 +32,7 @@ from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError
 from .._nats.model import ConsumerInfo, Json, StreamInfo, StreamState
 from .._nats.session import Session
-from .._nats.unfinished import accepts_publishers
+from .._nats.unfinished import accepts_publishers, with_own_subjects
 from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.suspect import OVERWRITTEN
@@ -41,7 +41,7 @@ from .._repository.local import safety
 from .._snapshot.errors import FormatError
 from .live.consumers import wait_for_assignment_check
 from .live.delete import delete_if_there
-from .live.fence import give_subjects_back, take_subjects, updates_until_deleted, wait_until_quiet
+from .live.fence import give_subjects_back, take_subjects, wait_until_quiet, was_recreated, was_updated, watch_deletion
 from .live.reservation import DISPOSABLE, Reservation, subjects_at_stake
 from .model import Choice, RestoreOptions
 from .origins.positions import queue_origins
@@ -271,9 +271,13 @@ class ReplacedStream:
         """The old stream, with `quiet` once no more messages arrive. Raises ConflictError for another of its name."""
         now = await wait_until_quiet(js, self.stream, fenced=quiet)
         if now is not None and not now.is_same(t.cast("StreamInfo", self.old)):
+            effect = "The new stream is unchanged"
+            # A request names its stream only by name, so the fence can hit a new one.
+            if self.held and with_own_subjects(now.config):
+                effect = "This run has overwritten the configuration of the new stream with that of the old one"
             raise ConflictError(
                 f"Cannot {self._verb} stream {self.stream}: another client deleted and recreated it during this run. "
-                "The new stream is unchanged. Inspect it, then run again.",
+                f"{effect}. Inspect it, then run again.",
                 error=None if self.backup else "changed_meanwhile",
             )
         return now
@@ -369,29 +373,37 @@ class ReplacedStream:
             return
         locked = (self.reservation.made and not self._bypassed) or not subjects_at_stake(fenced.config, new)
         losses, queues = js.connection.losses, await queue_origins(js, fenced.config) if self.saved else {}
-        async with updates_until_deleted(js, self.stream, wait=not locked) as updates:
+        async with watch_deletion(js, self.stream, wait=not locked) as events:
             yield
         risk = f"Any message that it acknowledged after sequence {fenced.last_seq} is lost."
-        if updates and not locked:
+        updated = was_updated(events or ())
+        if updated and not locked:
             raise RestoreError(
                 f"Another client updated stream {self.stream} just before its deletion, which unblocks publishers. "
                 f"{risk} Republish such messages. Stop that client before you run again.",
                 error="fence_lifted",
             )
-        unseen = updates is None or accepts_publishers(fenced.config) or losses != js.connection.losses
+        unseen = events is None or accepts_publishers(fenced.config) or losses != js.connection.losses
         # A reservation stops neither an update to other subjects, nor a source that takes jobs from a queue.
-        if updates or (unseen and not locked) or (queues and queues != await queue_origins(js, fenced.config)):
+        unproven = updated or (unseen and not locked) or (queues and queues != await queue_origins(js, fenced.config))
+        if await was_recreated(js, self.stream, events or []):
+            text = (
+                f"stream {self.stream}: another client appears to have recreated it just before this run deleted it. "
+                "All messages of the recreated stream are lost."
+            )
+            self.notes.append(Note("fence_unproven", text, stream=self.stream, sequences=(1, None)))
+        elif unproven:
             text = f"stream {self.stream}: cannot prove that no message arrived just before its deletion. {risk}"
             self.notes.append(Note("fence_unproven", text, stream=self.stream, sequences=(fenced.last_seq + 1, None)))
 
     async def lift_fence(self, js: JetStream) -> None:
-        """Give the old stream its subjects back, if it still exists. If that fails, `held` stays set."""
+        """Give the fenced stream its subjects back, if it still exists. If that fails, `held` stays set."""
         if self.held and self.old is not None:
             with contextlib.suppress(NatsError):
                 now = await js.find_stream(self.stream)
-                if now is not None and now.is_same(self.old):
+                if now is not None and (now.is_same(self.old) or with_own_subjects(now.config)):
                     await self.reservation.end(js)
-                self.held = not await give_subjects_back(js, self.old)
+                self.held = not await give_subjects_back(js, now or self.old)
 
     def _name_messages(self) -> None:
         """The result is about the first stream. So a warning names the messages of one that came meanwhile."""

@@ -136,6 +136,38 @@ def test_what_a_reservation_cannot_stop_is_reported(make_server: MakeServer, tmp
     assert (result.get("status"), bool(rounds.warned(result, "fence_unproven"))) == ("recreated", bool(subject)), result
 
 
+def recreate(server: Server) -> None:
+    """What another run does while ours is suspended, and an application afterwards."""
+    rounds.delete(server, oracle.stream_names(server))
+    oracle.ask(server, "STREAM.CREATE.A", CONFIG)
+    rounds.publish(server, "A.x", b"new")
+
+
+@pytest.mark.parametrize("operation", OPERATIONS)
+def test_a_fence_that_hits_a_recreated_stream_is_lifted(
+    make_server: MakeServer, tmp_path: Path, operation: str
+) -> None:
+    server = make_server()
+    module, options = prepare(server, operation, tmp_path)
+    with before_each(server, r"STREAM\.UPDATE\.A ", lambda: recreate(server), times=1) as login:
+        result = run_module(f"jetstream_{module}", {**login, **options})
+    assert result.get("failed"), result
+    assert "overwritten the configuration of the new stream" in result["msg"]
+    rounds.publish(server, "A.x", b"newer")
+    assert (set(oracle.stream_names(server)) - {"B"}, len(oracle.dump(server, "A"))) == ({"A"}, 2)
+
+
+@pytest.mark.parametrize("operation", OPERATIONS)
+def test_a_deletion_that_hits_a_recreated_stream_is_reported(
+    make_server: MakeServer, tmp_path: Path, operation: str
+) -> None:
+    server = make_server()
+    module, options = prepare(server, operation, tmp_path)
+    with before_each(server, DELETION, lambda: recreate(server), times=1) as login:
+        result = run_module(f"jetstream_{module}", {**login, **options})
+    assert "All messages of the recreated stream are lost" in str(rounds.warned(result, "fence_unproven")), result
+
+
 @pytest.mark.parametrize("force", [False, True])
 def test_a_user_who_may_only_delete_needs_no_fence(make_server: MakeServer, force: bool) -> None:
     allowed = [f"$JS.API.{one}" for one in ("INFO", "STREAM.INFO.A", "STREAM.DELETE.A")]

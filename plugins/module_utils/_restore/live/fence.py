@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import itertools
 import json
 import typing as t
 
@@ -21,7 +22,7 @@ from ..._base.waiting import Deadline, within
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.metadata import with_note
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import StreamInfo
 from ..._nats.subjects import may_subscribe
 from ..._nats.unfinished import MERGING_SET, REPLACING, with_own_subjects
 
@@ -79,32 +80,41 @@ async def wait_until_quiet(js: JetStream, name: str, *, fenced: bool) -> StreamI
 
 
 @contextlib.asynccontextmanager
-async def updates_until_deleted(js: JetStream, name: str, *, wait: bool) -> t.AsyncIterator[list[Json] | None]:
-    """Collect the advisories of updates to a stream that the block deletes; `None` if this user cannot receive them.
+async def watch_deletion(js: JetStream, name: str, *, wait: bool) -> t.AsyncIterator[list[str] | None]:
+    """Collect the kinds of advisories about a stream that the block deletes; `None` if this user cannot receive them.
 
     `wait`: also for those that arrive after the response to the deletion.
     """
-    subject, updates, deleted = f"$JS.EVENT.ADVISORY.STREAM.*.{name}", list[Json](), asyncio.Event()
+    subject, events, deleted = f"$JS.EVENT.ADVISORY.STREAM.*.{name}", list[str](), asyncio.Event()
     if js.imported or not (js.knows_user and may_subscribe(js.permissions, subject)):
         yield None
         return
 
     async def received(message: t.Any) -> None:
         with contextlib.suppress(ValueError, AttributeError):
-            advisory = json.loads(message.data)
             # The other site has a stream of the same name.
-            if advisory.get("domain", "") == js.domain and not deleted.is_set():
-                if advisory.get("action") == "modify":
-                    updates.append(advisory)
-                elif advisory.get("action") == "delete":
+            if json.loads(message.data).get("domain", "") == js.domain:
+                events.append(message.subject.split(".")[-2])
+                if events[-1] == "DELETED":
                     deleted.set()
 
     subscription = await js.connection.subscribe(subject, received)
     try:
-        yield updates
+        yield events
         # A stream sends its advisories in order.
         with contextlib.suppress(asyncio.TimeoutError):
             if wait:
                 await within(deleted.wait(), _LAST_ADVISORY)
     finally:
         await js.connection.unsubscribe(subscription)
+
+
+def was_updated(events: t.Iterable[str]) -> bool:
+    """Whether `watch_deletion` saw an update before the deletion."""
+    return "UPDATED" in itertools.takewhile(lambda one: one != "DELETED", events)
+
+
+async def was_recreated(js: JetStream, name: str, events: t.Iterable[str]) -> bool:
+    """Whether the deletion hit a newer stream, as when this run was suspended while another replaced the stream."""
+    later = list(itertools.dropwhile(lambda one: one not in ("CREATED", "RESTORE_CREATE"), events))
+    return bool(later) and ("DELETED" in later or await js.find_stream(name) is None)

@@ -70,7 +70,7 @@ _EXPIRY_TIMEOUT = 5.0
 # The codes and causes of restore warnings that leave a stream or consumer other than it was.
 _REPORTED = frozenset(
     "declaration_fails create_failed differs filter_overlap messages_expired expires_soon cluster_differs "
-    "cluster_unknown".split()
+    "cluster_unknown fence_unproven".split()
 )
 
 
