@@ -68,10 +68,8 @@ async def replicate_first(js: JetStream, info: StreamInfo, wanted: Json) -> None
 
     The first election would race with that update, and leave no subscription to the subjects, or several.
     """
-    replicas, same = (
-        replicas_of(wanted),
-        sorted(info.config.get("subjects") or ()) == sorted(wanted.get("subjects") or ()),
-    )
+    replicas = replicas_of(wanted)
+    same = sorted(info.config.get("subjects") or ()) == sorted(wanted.get("subjects") or ())
     if same or not (js.line.scale_up_breaks_subjects and replicas_of(info.config) == 1 < replicas):
         return
     await _update(js, {**info.config, "num_replicas": replicas})
