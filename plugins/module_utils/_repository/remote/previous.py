@@ -31,7 +31,7 @@ _MOST_PACKS = 40_000
 # A run begins a new file if the last one has this share of all increments. So their number grows with the logarithm of
 # their size. Finished files are verified once for all sets, and stay usable if a later one is damaged. But each
 # journal entry lists them all.
-_LAST_SHARE = 0.4
+_LAST_SHARE = 0.5
 
 
 class StoredBackups(PreviousBackups):
