@@ -592,7 +592,9 @@ class _Case:
         # A stream that came back empty keeps its creation time, and overwrites can hide its new first messages.
         overwritten = not self._survives and now.messages and now.first_seq > before.last_seq + 1
         emptied = overwritten and self._evidence.restarted is not False
-        covered = lost and went.cause in ("overwrites", "ttl") and (emptied or self._may_be_rolled_back())
+        # In an object store, overwrites are no cause once most subjects are gone. They can still have happened.
+        overwrites = went.cause in ("overwrites", "ttl") or (now.traits.rules and now.traits.rules.objects)
+        covered = lost and overwrites and (emptied or self._may_be_rolled_back())
         if covered and self._is_logged and self._may_be_rolled_back():
             return Verdict(Kind.UNKNOWN, lost=lost)  # the restore may have been lost too
         may_mask = lost and (covered or objects or self._is_unlogged) and not (self._is_logged or self._evidence.known)

@@ -117,6 +117,25 @@ def test_one_hot_key_hides_no_lost_bucket(created, kind, may_mask_loss):
     assert (found.kind, found.is_loss, found.may_mask_loss) == (kind, True, may_mask_loss)
 
 
+@pytest.mark.parametrize("restarted", [True, None, False])
+@pytest.mark.parametrize(
+    "config",
+    [
+        {"name": "OBJ_b", "allow_rollup_hdrs": True, "discard": "new"},
+        {"allow_rollup_hdrs": True},
+        {"max_msgs_per_subject": 2},
+    ],
+    ids=["objects", "rollups", "subject limit"],
+)
+def test_overwrites_on_few_subjects_hide_no_lost_disk(config, restarted):
+    """Either the loss protects the backup, or the verdict says that overwrites explain it."""
+    before = backup(**config)
+    now = later(before, messages=2, subjects=2, first_seq=499, last_seq=500, first_ts=1000 * S)
+    found = judge(before, now, Evidence(restarted=restarted))
+    assert found.may_mask_loss == (found.is_loss and restarted is not False)
+    assert found.is_loss or found.hidden_by == "overwrites"
+
+
 @pytest.mark.parametrize(
     ("overlap", "kind"),
     [
