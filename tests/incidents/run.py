@@ -25,6 +25,7 @@ from servers.config import Options
 from servers.server import Server
 from tools.blame import blame
 from tools.checkout import CACHE, ROOT
+from tools.load import wait_for_cpu
 
 from .draws import Step, draw
 from .judge import TOOLS, VERDICTS, Finding
@@ -59,6 +60,7 @@ def _spare(version: str, directory: Path) -> Server:
 
 
 def play(options: argparse.Namespace, directory: Path, seed: int) -> Outcome:
+    wait_for_cpu()
     case, home, began = draw(seed), directory / str(seed), time.monotonic()
     outcome = Outcome(f"seed {seed}: {case}")
     with open(options.logs / f"{seed}.log", "w", encoding="utf-8") as file:

@@ -22,6 +22,7 @@ from pathlib import Path
 
 from tools.blame import blame
 from tools.checkout import CACHE, ROOT
+from tools.load import wait_for_cpu
 
 from . import traffic
 from .host import LAYOUTS, ROTATION
@@ -33,6 +34,7 @@ from .report import Report
 
 def play(options: argparse.Namespace, seed: int | str) -> Report:
     """`seed`: of a life, or one of `traffic.SETUPS`."""
+    wait_for_cpu()
     report, began = Report(options.logs / f"{seed}.log"), time.monotonic()
     with contextlib.ExitStack() as stack:
         home = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="natsops-lifetime-")))

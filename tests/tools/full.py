@@ -33,6 +33,8 @@ from tools import checkout, load, steps, tests
 LANES = 3
 #: The most pytest workers of a part.
 WORKERS = 10
+#: The parts into which the seeds of a random test are divided.
+SHARES = 4
 # The other tests start no server, so the part `unit` runs them once for all versions.
 WITH_SERVERS = ("tests/integration", "tests/unit/servers", "tests/unit/test_demo.py")
 MEASURE = ("-p", "tiers.measure")
@@ -62,6 +64,12 @@ def parts(seed, directory):
     def make(name, *words, **options):
         found[name] = Part(["make", *(words or [name])], **options)
 
+    def seeds(name, option, total, **options):
+        """Several parts, so that an interruption loses little."""
+        for number in range(SHARES):
+            words = f"--first {int(seed) + number * total // SHARES} {option} {total // SHARES}"
+            make(f"{name}-{number + 1}", name, f"{name.upper()}_ARGS={words}", **options)
+
     pytest("unit", *MEASURE, "tests/unit", workers=tests.WORKERS)
     for folder in sorted({path.parent for path in checkout.ROOT.glob("tests/integration/*/test_*.py")}):
         workers = min(len(list(folder.glob("test_*.py"))), WORKERS)
@@ -75,10 +83,10 @@ def parts(seed, directory):
         make(name)
     for name in ("cores", "network", "kubernetes"):
         make(name, f"test-{name}")
-    make("twin", "twin", f"TWIN_ARGS=--first {seed} --cases 60", servers=True)
-    make("lifetime", "lifetime", f"LIFETIME_ARGS=--first {seed} --seeds 20")
+    seeds("twin", "--cases", 60, servers=True)
+    seeds("lifetime", "--seeds", 20)
+    seeds("incidents", "--seeds", 200)
     make("traffic", "lifetime", "LIFETIME_ARGS=--traffic")
-    make("incidents", "incidents", f"INCIDENTS_ARGS=--first {seed} --seeds 200")
     make("fuzz", "fuzz", f"FUZZ_ARGS=--seed {seed}")
     make("histories", "histories", f"HISTORIES_ARGS=--first {seed}")
     make("chaos-soak", "chaos", "CHAOS=soak", "CHAOS_ARGS=--seconds 3600")
@@ -197,7 +205,7 @@ def main():
     parser.add_argument("--new", action="store_true", help="forget the earlier run of these files")
     parser.add_argument("patterns", nargs="*", default=["*"])
     options = parser.parse_args()
-    names = list(parts("", checkout.CACHE))
+    names = list(parts("0", checkout.CACHE))
     if options.list:
         print(*names, sep="\n")
         return 0
