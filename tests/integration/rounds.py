@@ -104,9 +104,13 @@ def of(result: Result, stream: str) -> Result:
 
 
 def delete(endpoint: Endpoint, names: Iterable[str], user: str = "app") -> None:
-    """Delete streams."""
+    """Delete streams. In a cluster, only a stream's leader responds, so without a response the result decides."""
     for name in names:
-        ask(endpoint, f"STREAM.DELETE.{name}", user=user)
+        try:
+            ask(endpoint, f"STREAM.DELETE.{name}", user=user)
+        except oracle.OracleError as exc:
+            if not isinstance(exc.__cause__, TimeoutError) or name in oracle.stream_names(endpoint, user):
+                raise
 
 
 def delete_all(endpoint: Endpoint, user: str = "app") -> None:

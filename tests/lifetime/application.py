@@ -92,6 +92,10 @@ class Application(Client):
         self.quiet = self._chance.choice([self.quiet, f"AUDIT{len(self.truth.times)}"])
         self._create(self.quiet, max_msgs=3)
 
+    def is_full(self, name: str) -> bool:
+        stream = self.account.get(name)
+        return stream is not None and len(stream.messages) == stream.config["max_msgs"]
+
     def _create(self, name: str, **config: Any) -> None:
         self.ask(f"STREAM.CREATE.{name}", {"name": name, "subjects": [f"{name}.>"], **config})
         self._record(name, "create")

@@ -41,6 +41,8 @@ KEEP: list[dict[str, Any]] = [
 ]
 #: The day by which these rules, and the chains that their sets need, have reached their full size.
 SETTLED = 40
+# By default, a chain ends at 1 MiB or more. So few messages do not reach that in a life, and nothing would level off.
+_CHAIN_MAX = "64KiB"
 #: On one day the host's clock agrees with the servers'. That day has so many rounds of all jobs.
 SYNCHRONIZED_ROUNDS = 4
 _FAULTS = ["kill", "kill", "kill", "retried_write", "lost_store_response", "lost_server_response"]
@@ -167,7 +169,8 @@ class Life:
 
     def _night(self) -> None:
         accepted = [name for name, day in self._lost.items() if day <= self._report.day]
-        for name in accepted:
+        # Once a recreated stream is full, its limit would have removed the lost messages too, and the protection ends.
+        for name in {*accepted, *filter(self._application.is_full, self._lost)}:
             for one in self._auditors:
                 one.check_protected(name)
         succeeded = self._job("backup", backup_given_up=[f"{ACCOUNT} > {name}" for name in accepted])
@@ -183,6 +186,8 @@ class Life:
         server = self._application.server
         return {
             **self._host.inventory([one.storage for one in self._auditors], self._keep),
+            "archive_chain_max": _CHAIN_MAX,
+            "backup_chain_max": _CHAIN_MAX,
             "jetstream_accounts": [{"name": ACCOUNT, **server.connection()}],
             "jetstream_server_binary": str(binaries.nats_server(server.version)),
         }
