@@ -150,6 +150,9 @@ class Account:
     def _mirror(self, origin):
         config = self._copy([origin]) | {"mirror": self._entry(origin)}
         del config["subjects"]
+        skips = {"first_seq", "opt_start_seq"} & {*origin, *config["mirror"]}
+        if self._line >= (2, 15) and skips and {"filter_subject", "subject_transforms"} & set(config["mirror"]):
+            config.pop("num_replicas", None)  # server bug `empty_mirror_skips_alone`
         self._add(config | ({"mirror_direct": True} if origin.get("allow_direct") else {}))
 
     def _bucket(self, prefix, options):

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from .case import line_of
 from .excuses import Rules
-from .picture import START, filters_of, matches, origins
+from .picture import START, filters_of, is_queue, matches, origins
 
 #: The fields of a consumer that got another deliver policy.
 OTHER_START = {*START, "metadata natsops.start"}
@@ -476,3 +476,9 @@ def _in_memory(scene, warning):
 def _not_consistent(scene, warning):
     """`Pipeline.judge` knows which lines allow it."""
     return scene.twins.second.system.hidden
+
+
+@BACKUP.rule("increment_failed")
+def _queue_in_use(scene, warning):
+    """The workers of a pipeline can finish a job before the run has read it."""
+    return any(one["name"] == warning.stream and is_queue(one) for one in scene.twins.case.verb.get("line", ()))

@@ -338,6 +338,15 @@ async def mirror_skips_on_connect(c):
     return before == 0 and await c.reaches("C", last_seq=2)
 
 
+@bug(V15, servers=3)
+async def empty_mirror_skips_alone(c):
+    """Only the leader of an empty mirror skips to its start. Its followers then stop at the first gap."""
+    await c.stream(first_seq=1000)
+    await c.copy(num_replicas=3, mirror={"name": "S", "filter_subject": "S.a"})
+    await c.publish("ba")
+    return await c.logs("failed to apply delete range")
+
+
 @bug(V12, V14)
 async def source_position_lost(c):
     """A sourcing stream goes on after the last copy that it still has, and so copies removed messages again."""

@@ -42,12 +42,12 @@ class NotYet(str):
         return False
 
 
-async def until(condition, kind, what):
+async def until(condition, kind, what, seconds=PATIENCE):
     """Return the first true value of `await condition()`."""
-    deadline, pause = time.monotonic() + PATIENCE, 0.003
+    deadline, pause = time.monotonic() + seconds, 0.003
     while not (value := await condition()):
         if time.monotonic() > deadline:
-            raise Fault(kind, f"not within {PATIENCE:g} s: {what}. {value if isinstance(value, NotYet) else ''}")
+            raise Fault(kind, f"not within {seconds:g} s: {what}. {value if isinstance(value, NotYet) else ''}")
         await asyncio.sleep(pause)
         pause = min(pause * 1.5, 0.2)
     return value

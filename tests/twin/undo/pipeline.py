@@ -16,7 +16,7 @@ from servers import oracle
 from ..account import HOUR
 from ..case import Fault
 from ..picture import is_queue
-from ..system import NotYet, until
+from ..system import PATIENCE, NotYet, until
 
 _WORKER = "carrier"
 
@@ -115,7 +115,9 @@ class Pipeline:
         async with self.running(feeds=False):
             while self.fed < jobs:
                 await self._feed()
-            await until(idle, "consumer_stuck", f"the pipeline of the {self._system.name} twin finishes its jobs")
+            # On a busy machine the backup takes minutes, and the restore repeats the thousands of jobs from that time.
+            what = f"the pipeline of the {self._system.name} twin finishes its jobs"
+            await until(idle, "consumer_stuck", what, PATIENCE + jobs / 10)
         return set(await self._jobs(self.names[-1]))
 
     async def _give_back(self, name, info):
