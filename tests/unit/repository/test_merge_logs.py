@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What it costs to read the merge logs of many streams, and what a failing store makes of them."""
 
+import dataclasses
 from unittest import mock
 
 import pytest
@@ -22,6 +23,17 @@ def test_a_copy_lists_each_side_once(tmp_path):
     assert (source.records.names.call_count, target.records.names.call_count) == (1, 1)
     (copied,) = merge_log.in_account(str(tmp_path / "b")).merges("S7")
     assert vars(copied) == vars(RECORD)
+
+
+def test_a_copy_stores_each_merge_once(tmp_path):
+    source, target = (str(tmp_path / name) for name in "ab")
+    records = [dataclasses.replace(RECORD, at=at) for at in range(30, 40)]
+    for record in records:
+        merge_log.in_account(source).of("S").add([record])
+        runs = [merge_log.in_account(source).of("S").copy_to(merge_log.in_account(target), check=False) for _ in "12"]
+        assert runs == [True, False]
+    assert merge_log.in_account(target).merges("S") == records
+    assert [len(merge_log.parse(one.read_bytes(), "")) for one in (tmp_path / "b/merges").iterdir()] == [1] * 10
 
 
 def test_an_outage_is_not_an_empty_log():

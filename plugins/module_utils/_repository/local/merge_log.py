@@ -9,7 +9,7 @@ is `<account>/merges/<hash>.json`. Any other backup has `merges.json` in its own
 and has no message data, so an encrypted repository can store it in plain text.
 
 A copy may lack the permission to read the log at its destination, and a merge can write there at the same time. So a
-copy never replaces a log. It adds the part `<hash>-<digest of its content>.json`, and a log is the union of its parts.
+copy never replaces a log. It adds the part `<hash>-<digest of its own log>.json`, and a log is the union of its parts.
 """
 
 from __future__ import annotations
@@ -188,11 +188,11 @@ class MergeLog(t.NamedTuple):
         if not content or name in target.parts.get(self.name, ()):
             return False
         with ignoring("store_denied"), contextlib.suppress(InvalidBackupError):
-            if set(parse(content, name)) <= set(target.named(self.name).read()):
-                return False
-        if not check:
+            # Parts are never removed, so each would otherwise store all earlier merges again.
+            content = extended([], set(parse(content, name)).difference(target.named(self.name).read()))
+        if content and not check:
             target.records.write(self.folder, name, content)
-        return True
+        return bool(content)
 
 
 class MergeLogs:
