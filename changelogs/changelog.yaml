@@ -707,6 +707,8 @@ releases:
           reported as damaged.
         - Backup - a job that ``max_msgs_per_subject`` has replaced no longer counts
           as purged.
+        - Backup - if an object store lost its disk and one object was then replaced
+          repeatedly, retention could delete the only backup of the others.
         - Backups and restores wait up to 12 seconds for a leader election, instead
           of failing with ``no_quorum``.
         - Backups of work queues and interest streams no longer fail while clients
@@ -778,6 +780,9 @@ releases:
         - Restore, desired state - before nats-server 2.15, a stream that got its
           replicas and its subjects in one update could accept no messages, or store
           each one twice.
+        - Restore, desired state - if another client recreated a stream in the instant
+          before its fence, the new stream stayed fenced. If that happened just before
+          the deletion, the run now warns.
         - Restores, merges and replacements work while a minority of a stream's servers
           is down. The stream keeps its replicas, and ``replicas_behind`` names the
           offline server. They failed with ``replicas_unsupported``.
