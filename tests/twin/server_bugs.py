@@ -338,6 +338,17 @@ async def mirror_skips_on_connect(c):
     return before == 0 and await c.reaches("C", last_seq=2)
 
 
+@bug(V12, servers=3)
+async def second_create_unanswered(c):
+    """A cluster does not respond if a sourcing stream with one replica is created again."""
+    await c.stream()
+    await c.copy(sources=[{"name": "S"}])
+    done, pending = await asyncio.wait([asyncio.ensure_future(c.copy(sources=[{"name": "S"}]))], timeout=5)
+    for request in pending:
+        request.cancel()
+    return not done
+
+
 @bug(V15, servers=3)
 async def empty_mirror_skips_alone(c):
     """Only the leader of an empty mirror skips to its start. Its followers then stop at the first gap."""

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ..case import Fault
+from ..case import Fault, line_of
 from ..picture import declared, origins
 from ..system import outcome
 from ..twins import consumers_of, create_reader, reach_origins
@@ -18,7 +18,10 @@ async def declare_again(twins):
         found, config = twins.second.pictures[name], declared(wanted.config)
         twins.require_declared(name)
         if not differing(config, found.config):
-            for action in ("CREATE", "UPDATE"):
+            # Server bug `second_create_unanswered`.
+            silent = twins.case.servers > 1 and line_of(twins.case.version) < (2, 14)
+            silent = silent and config.get("sources") and config["num_replicas"] == 1
+            for action in ("UPDATE",) if silent else ("CREATE", "UPDATE"):
                 await _require_same_outcome(twins, f"STREAM.{action}.{name}", config, name)
         for consumer, own in consumers_of(wanted).items():
             for action in () if differing(own, consumers_of(found)[consumer]) else ("create", "update"):
