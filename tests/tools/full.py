@@ -87,7 +87,7 @@ def parts(seed, directory):
     seeds("lifetime", "--seeds", 20)
     seeds("incidents", "--seeds", 200)
     make("traffic", "lifetime", "LIFETIME_ARGS=--traffic")
-    make("fuzz", "fuzz", f"FUZZ_ARGS=--seed {seed}")
+    make("fuzz", "fuzz", f"FUZZ_ARGS=--seed {seed} --seconds inf")
     make("histories", "histories", f"HISTORIES_ARGS=--first {seed}")
     make("chaos-soak", "chaos", "CHAOS=soak", "CHAOS_ARGS=--seconds 3600")
     make("chaos-matrix", "chaos", f"CHAOS_ARGS=--seed {seed} --release --ledger {directory / 'chaos-matrix.jsonl'}")
