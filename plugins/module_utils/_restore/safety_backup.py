@@ -391,7 +391,7 @@ class ReplacedStream:
                 f"stream {self.stream}: another client appears to have recreated it just before this run deleted it. "
                 "All messages of the recreated stream are lost."
             )
-            self.notes.append(Note("fence_unproven", text, stream=self.stream, sequences=(1, None)))
+            self.notes.append(Note("fence_unproven", text, cause="recreated", stream=self.stream, sequences=(1, None)))
         elif unproven:
             text = f"stream {self.stream}: cannot prove that no message arrived just before its deletion. {risk}"
             self.notes.append(Note("fence_unproven", text, stream=self.stream, sequences=(fenced.last_seq + 1, None)))
