@@ -170,8 +170,8 @@ def _serve(connection: socket.socket) -> str:
         with contextlib.suppress(ChildProcessError):
             while os.waitpid(-1, os.WNOHANG)[0]:
                 pass
-        if COVERAGE in request["environment"]:
-            importlib.import_module("coverage")
+        if COVERAGE in request["environment"] and "coverage" not in sys.modules:
+            importlib.import_module("sitecustomize").share_coverage_work()
         # Where the import fails, an interpreter of its own shows why.
         if _can_import(request["name"]) and not os.fork():
             _run(request, streams)
