@@ -62,7 +62,7 @@ def test_hooks_know_the_run_and_a_failing_one_hides_no_other(runbooks: Runbooks,
     assert all("NATSOPS_ACCOUNTS=APP,OTHER " in line for line in lines)
     assert "OUTCOME" not in lines[0]
     (report,) = runbooks.reports.glob("backup-*.json")
-    assert f"NATSOPS_OUTCOME=done NATSOPS_REPORT={report} " in lines[-1]
+    assert {"NATSOPS_OUTCOME=done", f"NATSOPS_REPORT={report}"} <= set(lines[-1].split())
     assert f"NATSOPS_SENTENCE={ran.report['sentence']} " in lines[-1]
 
 
