@@ -112,7 +112,7 @@ class Run:
     """The state of a run: its seed, and the minutes and the exit code of each part. `directory` also has the logs."""
 
     def __init__(self, directory):
-        directory.mkdir(parents=True, exist_ok=True)
+        (directory / "kept").mkdir(parents=True, exist_ok=True)
         self.directory, self._path = directory, directory / "run.json"
         seed = os.environ.get("NATSOPS_SEED") or str(random.randrange(1, 10**9))
         self._state = {"seed": seed, "minutes": 0, "parts": {}}
@@ -151,6 +151,8 @@ class Run:
         print(f"==> {name}", flush=True)
         settings = {"NATSOPS_SEED": self.seed, "NATSOPS_TEST_VERSION": part.version, load.VARIABLE: "1"}
         settings["NATSOPS_MEASURED"] = str(self.directory / "measured")
+        if part.servers:
+            settings["NATSOPS_KEPT"] = str(self.directory / "kept")  # or each part packs and compiles again
         with self._log(name).open("ab") as log:
             return subprocess.Popen(
                 part.command,

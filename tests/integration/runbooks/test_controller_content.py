@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 
 from releases import controller
-from servers.ansible import collections_path
+from servers.ansible import KEPT, collections_path
 from tools import checkout
 from tools.awx import collection, graph, load
 from tools.awx.standin import ENCRYPTED, ROOT, SUPERUSER, Item, StandIn
@@ -58,6 +58,7 @@ class Admin:
             CONTROLLER_OAUTH_TOKEN=self.user,
             ANSIBLE_LOCALHOST_WARNING="false",
             ANSIBLE_PIPELINING="true",
+            PYTHONPATH=str(KEPT),
         )
         playbook = "play.yml" if play else "natsops.jetstream.controller_content"
         command = [str(checkout.BIN / "ansible-playbook"), playbook, "-e", "@vars.json", *words]
