@@ -31,6 +31,8 @@ from tools import checkout, load, steps, tests
 
 #: Parts at once. With `load.wait_for_cpu`, they fill each other's waits, and the end of a part leaves no core idle.
 LANES = 3
+#: While these leave a core idle for a minute, further parts start, up to this multiple.
+OVERBOOKING = 2
 #: The most pytest workers of a part.
 WORKERS = 10
 #: The parts into which the seeds of a random test are divided.
@@ -131,15 +133,16 @@ class Run:
 
     def play(self, chosen, lanes=LANES):
         """Run the parts that have not ended yet."""
-        waiting, running = deque(self.due(chosen).items()), {}
+        waiting, running, idle = deque(self.due(chosen).items()), {}, False
         try:
             while waiting or running:
-                while waiting and len(running) < lanes and not (running and waiting[0][1].alone):
+                most = min(len(running) + 1, OVERBOOKING * lanes) if idle else 0
+                while waiting and len(running) < max(lanes, most):
+                    if running and any(chosen[name].alone for name in (waiting[0][0], *running)):
+                        break
                     name, part = waiting.popleft()
                     running[name] = self._start(name, part)
-                    if part.alone:
-                        break
-                self._wait(running)
+                idle = self._wait(running)
         finally:
             # Not SIGTERM: a test whose servers stop would be recorded as failed. Servers die with their parents.
             for process in running.values():
@@ -165,9 +168,14 @@ class Run:
             )
 
     def _wait(self, running):
-        """Wait until a part ends. The state is saved meanwhile, because this process can be killed."""
-        before = len(running)
+        """Wait until a part ends, or return True after a minute with an idle core.
+
+        The state is saved meanwhile, because this process can be killed.
+        """
+        before, earliest = len(running), time.monotonic() + 60
         while len(running) == before:
+            if time.monotonic() > earliest and os.getloadavg()[0] < os.cpu_count():
+                return True
             began = time.monotonic()
             time.sleep(0.5)
             minutes = (time.monotonic() - began) / 60
@@ -182,6 +190,7 @@ class Run:
                     print(self._row(name), flush=True)
             self._path.with_suffix(".new").write_text(json.dumps(self._state), encoding="utf-8")
             self._path.with_suffix(".new").replace(self._path)
+        return False
 
     def _row(self, name):
         entry = self._entry(name)

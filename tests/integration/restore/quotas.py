@@ -23,6 +23,7 @@ from concurrent.futures import ProcessPoolExecutor, as_completed
 from pathlib import Path
 
 from chaos.driver import drive
+from integration import rounds
 from integration.faults import api
 from servers import Cluster, Options, Server, oracle
 from servers.ansible import run_module
@@ -70,6 +71,15 @@ class Case:
     @property
     def clustered(self):
         return len(self.versions) > 1
+
+    @property
+    def may_lose_max_bytes(self):
+        """Whether the server can refuse the update that gives a restored stream its `max_bytes` back."""
+        if self.clustered:
+            return self.replicas == 1  # a full meta leader refuses it for a stream on another server
+        # On 2.10, an update from no limit costs one byte more than the new limit.
+        reserved = self.share == 1 or (self.rest == 1 and self.neighbour == "reserves")
+        return self.versions[0].startswith("2.10.") and self.limited == "server" and reserved
 
 
 def draw(seed, *, clustered=False, versions=VERSIONS):
@@ -234,9 +244,9 @@ def _judge(case, saved, before, after, results):
         if case.operation == "merge":
             merged = {one.seq: one for one in (*saved["messages"], *before["messages"])}
             wanted["messages"] = [merged[number] for number in sorted(merged)]
-        _require_same(after, wanted, done.get("warnings"), said)
+        _require_same(case, after, wanted, rounds.warnings(done), said)
         return "restored"
-    _require_same(after, before, done.get("put_back_warnings"), said)
+    _require_same(case, after, before, done.get("put_back_warnings"), said)
     if case.breaks and done["changed"]:
         assert (predicted.get("failed"), done["now"]) == (None, "old stream put back"), said
         return "rolled back"
@@ -252,10 +262,9 @@ def _judge(case, saved, before, after, results):
     return "refused, which check mode could not see"
 
 
-def _require_same(found, wanted, warnings, said):
-    if found and wanted and any("max_bytes is" in one and "meta leader" in one for one in warnings or ()):
-        # A full meta leader refuses to raise the limit of a stream that is on another server.
-        assert found["config"]["num_replicas"] == 1, said
+def _require_same(case, found, wanted, warnings, said):
+    if found and wanted and any("max_bytes is" in one for one in warnings or ()):
+        assert case.may_lose_max_bytes, said
         found = {**found, "config": {**found["config"], "max_bytes": wanted["config"]["max_bytes"]}}
     assert oracle.compare(wanted, found) == [], said
 

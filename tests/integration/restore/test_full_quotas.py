@@ -62,6 +62,14 @@ def test_an_older_server_that_another_account_has_filled_keeps_its_stream(operat
     assert play(case, tmp_path) == "refused, which check mode could not see"
 
 
+@pytest.mark.parametrize(("version", "refused"), [("2.10.29", True), ("2.11.17", False)])
+def test_which_server_refuses_an_update_that_reserves_its_last_byte(version, refused):
+    """A server bug that `Case.may_lose_max_bytes` allows for."""
+    with servers_of(Case((version,))) as server:
+        oracle.ask(server, "STREAM.CREATE.S", {"name": "S"})
+        assert ("error" in oracle.request(server, "STREAM.UPDATE.S", {"name": "S", "max_bytes": QUOTA})) == refused
+
+
 @pytest.mark.parametrize("saved", [0.02, 0.9], ids=["the rollback", "the restore"])
 def test_what_cannot_return_is_not_deleted(saved, tmp_path):
     """With max_bytes_required, a server before 2.15 needs space for the messages twice."""

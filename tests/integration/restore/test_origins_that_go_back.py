@@ -229,6 +229,10 @@ def test_fail_names_all_that_would_go_back(server: Server, tmp_path: Path) -> No
     # An origin that is gone is made anew from the backup: its mirror is a conflict, too.
     rounds.delete(server, ["ORIGIN"])
     result = rounds.restore_account(server, tmp_path / "APP", ok=False)
+    if server.line < (2, 12):
+        # These servers would roll the mirror back as soon as its origin is there.
+        assert (result["error"], oracle.stream_names(server)) == ("would_lose_messages", ["MIRROR"])
+        return
     assert rounds.statuses(result) == {"ORIGIN": "created", "MIRROR": "failed"}
     result = rounds.restore_account(server, tmp_path / "APP", on_conflict="replace")
     assert rounds.statuses(result) == {"ORIGIN": "unchanged", "MIRROR": "replaced"}
