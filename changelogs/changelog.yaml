@@ -760,6 +760,8 @@ releases:
           that would destroy newer messages in its R1 mirror.
         - Restore - if a failed merge could not record its rollback, the next run
           repeats no finished job, or warns of it.
+        - Restore - if the meta leader changed during a restore to a server that had
+          just started, a consumer could lose its position, and repeat or skip messages.
         - Restore - in a cluster, a restored stream could store every new message
           twice.
         - Restore - messages that were evicted during a V1 snapshot no longer return
@@ -1020,4 +1022,4 @@ releases:
       - shares-and-proxies.yml
       - summary-1.4.0.yml
       - unloadable-streams.yml
-    release_date: '2027-01-09'
+    release_date: '2027-01-10'

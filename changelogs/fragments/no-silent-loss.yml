@@ -27,3 +27,6 @@ bugfixes:
     Restore, desired state - if another client recreated a stream in the instant before its fence, the new stream stayed
     fenced. If that happened just before the deletion, the run now warns.
   - Backup - if an object store lost its disk and one object was then replaced repeatedly, retention could delete the only backup of the others.
+  - >-
+    Restore - if the meta leader changed during a restore to a server that had just started, a consumer could lose its
+    position, and repeat or skip messages.

@@ -10,10 +10,11 @@ import time
 
 import pytest
 
+from chaos.driver import drive
 from integration import rounds
 from integration.expect import backed_up, run_here, works
 from integration.site import mirror_kit
-from servers import oracle
+from servers import oracle, wait_for
 from servers.sites import Sites
 
 pytestmark = pytest.mark.slow
@@ -94,3 +95,26 @@ def test_a_seeded_mirror(tmp_path, version, backups):
         (mirror,) = mirror_kit.mirror(sites, seed=str(tmp_path / "APP"))["mirrors"]
         assert mirror["seeded"] == 5 * backups
         assert consumers_after_the_timer(sites.standby, "ORDERS") == []
+
+
+@pytest.mark.parametrize(("policy", "finished"), [("all", 4), ("new", 4), ("new", 0)])
+def test_a_consumer_that_the_cluster_takes_for_an_orphan_keeps_its_position(cluster, tmp_path, policy, finished):
+    """A plain client does what the server's checkForOrphans and its late requestConsumerAssignment do together."""
+    stream = f"ORPHAN_{policy}_{finished}"
+    rounds.create_stream(cluster, stream)
+    rounds.create_consumers(cluster, stream, ["worker"], deliver_policy=policy)
+    rounds.publish(cluster, f"{stream}.a", *[b"job"] * 6)
+    assert not finished or len(rounds.take(cluster, stream, "worker", finished)) == finished
+    backed_up(cluster, stream, tmp_path / "backup")
+    rounds.delete(cluster, [stream])
+
+    def clean_up(point, _running):
+        if point.name.endswith(":CONSUMER.LIST#1"):
+            wait_for(lambda: "error" not in oracle.request(cluster, f"CONSUMER.INFO.{stream}.worker"), 30, "worker")
+            oracle.ask(cluster, f"CONSUMER.DELETE.{stream}.worker")
+            rounds.create_consumers(cluster, stream, ["worker"], deliver_policy=policy)
+        return ""
+
+    done = drive("stream_restore", {**cluster.connection(), "path": str(tmp_path / "backup")}, clean_up)
+    assert [sequence for sequence, _times in rounds.take(cluster, stream, "worker", 9)] == [*range(finished + 1, 7)]
+    assert rounds.warned(done, "consumer_changed", cause="recreated", consumer="worker"), done["msg"]

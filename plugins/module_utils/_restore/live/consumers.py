@@ -29,7 +29,7 @@ from ..._nats.errors import (
 )
 from ..._nats.known_fields import supported_consumer_config
 from ..._nats.metadata import starting_at
-from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo
+from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, is_queue
 from ..._nats.replicas import group_view
 from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup
@@ -150,9 +150,16 @@ async def finish_consumers(
     silent = listing.silent
     first_seq = info.state.first_seq
     found = {consumer.name: consumer for consumer in listing.items}
-    absent = [record for record in records if record.name not in found]
-    # After the transfer of an earlier run, a silent consumer can have made progress.
+    # After the transfer of an earlier run, a consumer can have made progress.
     created, is_new = [], stream in js.restored
+    # A queue does not need the position, and can drop messages with a consumer.
+    if is_new and js.clustered and not is_queue(info.config):
+        for record in records:
+            if record.name in found and _has_lost_state(record, found[record.name], first_seq):
+                with contextlib.suppress(PermissionDeniedError):
+                    await remove_consumer(js, stream, record.name)
+                    del found[record.name]
+    absent = [record for record in records if record.name not in found]
     warnings = [
         Note("consumer_changed", f"stream {stream}: {line}.", cause="differs", stream=stream, consumer=record.name)
         for record in records
@@ -178,6 +185,21 @@ async def finish_consumers(
         warnings += _without_raft_group(js, stream, listing.items)
         await _wait_for_pending(js, stream, records)
     return created, warnings
+
+
+def _has_lost_state(record: ConsumerRecord, live: ConsumerInfo, first_seq: int) -> bool:
+    """Whether the cluster has created a restored consumer again, from its configuration alone.
+
+    An election of the meta leader delays the consumer's assignment by 5 s. A server that looks for orphans meanwhile,
+    as it does 30 s after its start, deletes the consumer. The assignment then creates a new one.
+    """
+    if not record.in_archive:
+        return False
+    deliveries = int(live.delivered.get("consumer_seq") or 0)
+    if deliveries or record.delivered["consumer_seq"]:
+        return deliveries < int(record.delivered["consumer_seq"])
+    is_ahead = int(live.delivered.get("stream_seq") or 0) > max(int(record.delivered["stream_seq"]), first_seq - 1)
+    return _forgets_start(record) and is_ahead and live.num_pending < record.num_pending
 
 
 def _without_raft_group(js: JetStream, stream: str, consumers: t.Iterable[ConsumerInfo]) -> list[Note]:
