@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import runpy
+import shutil
 import subprocess
 import sys
 import types
@@ -42,8 +43,9 @@ def test_the_recovery_time_includes_replication() -> None:
 
 @pytest.mark.parametrize("replicas", [1, 3, 5])
 @pytest.mark.parametrize("message_bytes", [100, 100_000])
-def test_a_drill_estimates_the_same_replication(replicas, message_bytes) -> None:
-    calculator = runpy.run_path(str(ROOT / "extensions/sizing/sizing.py"))
+def test_a_drill_estimates_the_same_replication(replicas, message_bytes, tmp_path) -> None:
+    # Under ansible-test, Ansible's import hook makes runpy take any file of a collection for a directory.
+    calculator = runpy.run_path(shutil.copy(ROOT / "extensions/sizing/sizing.py", tmp_path))
     given = calculator["parse"](
         f"--gigabytes 1 --streams 1 --replicas {replicas} --message-bytes {message_bytes}".split()
     )

@@ -80,7 +80,7 @@ def test_a_killed_run_of_pytest_continues_and_keeps_its_failure(tmp_path):
     )
     (tmp_path / "ran").touch()
     command = [sys.executable, "-m", "pytest", "-p", "tiers.ledger", "--ledger=ledger"]
-    environment = checkout.environment(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", NATSOPS_PACED="")
+    environment = checkout.environment(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", PYTEST_PLUGINS="", NATSOPS_PACED="")
     runs = [subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, check=False) for _run in "123"]
     assert ([one.returncode for one in runs], (tmp_path / "ran").read_text()) == ([9, 1, 1], "abbc")
     assert steps.last_word(runs[-1].stdout.decode()) == "2 passed, 1 failed"

@@ -53,7 +53,9 @@ class OldSite:
 
 def configs(server: Any) -> dict[str, Any]:
     found = {name: oracle.stream_info(server, name)["config"] for name in ("O", "COPY")}
-    found |= {name: oracle.ask(server, f"CONSUMER.INFO.O.{name}")["config"] for name in ("worker", "paused")}
+    for name in ("worker", "paused"):
+        # The stored backups are from a server that fills in the name. 2.11 does not.
+        found[name] = {"name": name, **oracle.ask(server, f"CONSUMER.INFO.O.{name}")["config"]}
     return {
         name: {**one, "metadata": [key for key in one.get("metadata", ()) if not key.startswith("_nats")]}
         for name, one in found.items()

@@ -11,6 +11,10 @@
       ansible.builtin.command: "{{ setup_nats_do }} settle ORDERS"
       changed_when: true
 
+    - name: Make another server the meta leader, which has a refusal of its own
+      natsops.jetstream.jetstream_leader_stepdown:
+        preferred: n1
+
     - name: Remove a live server
       natsops.jetstream.jetstream_peer_remove:
         peer: n4
