@@ -145,7 +145,10 @@ class Swapping:
         gc.freeze()
         assert _forked(partial(self._run, items, [], {})), "the tests must pass twice without a mutant"
         for name, code in self.found.items():
-            changed = {old: new for old, new in zip(self.real, _codes(code), strict=True) if old != new}
+            codes = list(_codes(code))
+            if len(codes) != len(self.real):
+                continue  # the compiler has dropped a function as unreachable, so this mutant needs an import
+            changed = {old: new for old, new in zip(self.real, codes, strict=True) if old != new}
             if any(one.__code__ in changed for one in functions):
                 callers = [item for item in items if not calls[item][1].isdisjoint(changed)]
                 print(
