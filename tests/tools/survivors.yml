@@ -26,10 +26,6 @@ _cluster/changes/rescue.py:
   - mutant: "Rescue: frozen=False"
     reason: *read_only
 
-_restore/preflight/checks.py:
-  - mutant: "check_message_size.largest: payloads=True"
-    reason: The walk then also reads the data of each message. It is slower, and finds the same sizes.
-
 _restore/verify/counts.py:
   - mutant: "Figures: frozen=False"
     reason: *read_only

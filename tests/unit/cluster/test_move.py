@@ -120,3 +120,10 @@ def test_a_wait_names_the_lagging_replica(fields, reason):
 def test_a_stream_on_another_dead_server_needs_no_credentials():
     alive = ALIVE - {"n4"}
     assert not by_account(make.picture(FOUR, alive, (make.stream("S", make.group(1, "n4", alive=alive)),)), {N2})
+
+
+def test_a_stream_scales_back_only_if_the_servers_that_stay_have_joined_first():
+    raised, marks = make.stream("S", on(4, "n1", "n3", "n4", "n2"), declared=3), Marks()
+    assert steps(raised) != [("lower", "APP > S")]
+    steps(make.stream("S", on(3, "n1", "n3", "n4")), marks=marks)
+    assert steps(raised, marks=marks) == [("lower", "APP > S")]

@@ -166,3 +166,13 @@ def test_only_the_views_of_voters_count():
 @pytest.mark.parametrize("model", [quorum.Replica, quorum.MetaView, quorum.Meta])
 def test_no_state_is_assumed_unless_a_server_reports_it(model):
     assert [field.name for field in dataclasses.fields(model) if field.default is True] == []
+
+
+def test_a_lagging_replica_is_named_with_its_sequence():
+    assert group_with(last_seq=7).lagging(100) == Mentions("n2", "sequence 7 of 100")
+
+
+def test_a_bare_majority_is_a_quorum():
+    group = make.group(3, "n1", "n2", "n3", alive=frozenset({"n1", "n2", "n3"}))
+    fates = [quorum.fate(group, make.ids(*lost)) for lost in (["n1"], ["n1", "n2"])]
+    assert fates == [quorum.LOSES_REDUNDANCY, quorum.LOSES_QUORUM]

@@ -10,12 +10,20 @@ import datetime
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile, Vanished
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import (
+    Member,
+    SetFile,
+    Vanished,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import (
+    NOT_SUSPECT,
+    UNVERIFIED,
+    Condition,
     Facts,
     Freed,
     Pin,
+    before_suspects,
     needed_by_streams,
     plan_prune,
 )
@@ -101,3 +109,13 @@ def test_repeating_a_pin_is_no_change():
 
 def test_a_prune_that_frees_nothing_is_not_postponed():
     assert not Freed().postponed
+
+
+def test_the_search_for_a_corrupt_message_ends_only_at_a_proven_backup():
+    sets = [
+        dataclasses.replace(one, about=dataclasses.replace(one.about, streams={"S": Member("current", one.name)}))
+        for one in four_sets()
+    ]
+    found = {"4": Condition(True, "sequence 7"), "3": Condition(False), "2": Condition(False, proven=True)}
+    needed = before_suspects(sets, ["S"], lambda one, _stream: found[one.name])
+    assert [(one.name, reason) for one, _stream, reason in needed] == [("3", NOT_SUSPECT), ("2", UNVERIFIED)]

@@ -10,7 +10,11 @@ import datetime
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep, kept_by
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import (
+    Keep,
+    in_window,
+    kept_by,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile, Timing
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
 
@@ -128,3 +132,12 @@ def test_the_recovery_window_keeps_the_sets_that_no_daily_rule_does(continuous, 
 def test_the_recovery_window_keeps_the_last_set_before_it_also_after_backups_stop() -> None:
     for now in (NOW, NOW + datetime.timedelta(days=90)):
         assert kept(DAILY, now, recovery_window="36h") == ["29.12.26 02", "30.12.26 02", "31.12.26 02"]
+
+
+def test_the_reason_names_the_recovery_window() -> None:
+    reasons = kept_by(DAILY, Keep(recovery_window="36h"), NOW)
+    assert reasons[DAILY[-2].name] == [Mentions("recovery window", "36h")]
+
+
+def test_only_sets_with_continuous_history_are_in_the_window_by_default() -> None:
+    assert (in_window(DAILY), in_window(DAILY, every=True)) == ([], DAILY)

@@ -76,6 +76,28 @@ def test_replicas(config: dict[str, Any], info: dict[str, Any], refused: bool, m
     assert word(checks.check_replicas, {"name": "A", **config}, server(**info)) == "replicas_unsupported" * refused
 
 
+@pytest.mark.parametrize(
+    ("replicas", "responding", "members", "refused"),
+    [(3, 2, 1, False), (3, 1, 3, True), (5, 3, 5, False), (5, 3, 3, True), (4, 2, 5, True)],
+)
+def test_a_minority_of_the_replicas_may_be_offline(replicas, responding, members, refused, monkeypatch) -> None:
+    monkeypatch.setattr(checks.Servers, "count", AsyncMock(return_value=responding))
+    config, js = {"name": "A", "num_replicas": replicas}, server(cluster="C", connect_urls=["a"])
+    assert word(checks.check_replicas, config, js, members) == "replicas_unsupported" * refused
+
+
+def test_only_a_backup_of_this_cluster_tells_its_size() -> None:
+    manifests = (None, manifest(server={"cluster": "C"}), manifest(server={"cluster": "D"}))
+    backups = [backup(config={"name": "A", "num_replicas": 5}, manifest=one) for one in manifests]
+    assert [checks.known_members(server(**THREE), one, [stream({"num_replicas": 3})]) for one in backups] == [5, 5, 3]
+
+
+def test_a_wildcard_and_a_fence_do_not_overlap() -> None:
+    for own, other in (("*.FENCED.B", "$NATSOPS.FENCED.B"), ("$NATSOPS.FENCED.A", "*.FENCED.A")):
+        others = [stream({"name": "B", "subjects": [other]})]
+        assert word(checks.check_subjects, {"name": "A", "subjects": [own]}, others) == ""
+
+
 def test_shape_storage_and_subjects() -> None:
     assert [word(checks.check_shape, {"name": "A", "max_msgs": one}) for one in (1, "x")] == ["", "invalid_config"]
     cases = (("memory", "2.14.10"), ("memory", "2.15.3"), ("file", "2.14.10"))

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fields import STREAM_FIELDS, ambiguous_durations
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.normal import (
     as_declared,
     consumer_changes,
@@ -91,3 +91,11 @@ def test_the_default_duplicate_window_with_sources_depends_on_the_server_version
 )
 def test_consumer_differences(live, wanted, changed):
     assert [one.name for one in consumer_changes(live, wanted)] == changed
+
+
+def test_a_duration_that_deletes_is_named_if_its_unit_is_in_doubt() -> None:
+    doubtful = 500_000_000
+    options = {"ack_wait": doubtful, "max_age": 60, "consumer_limits": {"inactive_threshold": doubtful}}
+    for owner, start in (("", "inactive_threshold: "), ("stream S", "stream S: inactive_threshold: ")):
+        (note,) = ambiguous_durations(options, owner)
+        assert note.startswith(start)
