@@ -129,10 +129,14 @@ def commands(found: dict[str, Path], chosen: tuple[str, ...], *, fast: bool) -> 
     unshipped = ["--exclude=tests/"] if fast else []
     if chosen:
         return [command(found, chosen, ()) + unshipped]
-    covered = [f"--exclude={path.relative_to(checkout.ROOT)}" for path in imports.loaded_by_others()] if fast else []
+    covered = [f"--exclude={path.relative_to(checkout.ROOT)}" for path in imports.loaded_by_others()]
+    # Importing these files alone adds only a test for import cycles, which takes minutes and needs only one Python.
+    newest = next(reversed(found))
+    cycles = [] if fast else [command({newest: found[newest]}, ("import",), ())]
     return [
         command(found, (), ("import", *HALF)) + unshipped,
         command(found, ("import",), ()) + unshipped + covered,
+        *cycles,
         command(found, HALF, ()) + unshipped,
     ]
 
