@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import tempfile
 import time
+from collections import Counter
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -76,6 +77,7 @@ class Cluster(Endpoint):
             try:
                 self._start_all(wait, limit)
                 if wait:
+                    wait_for(self._has_all_routes, timeout, "a full pool of routes between all servers")
                     wait_for(self._places_on_all, timeout, "the statistics of all peers on the meta leader")
             except ServerError as exc:
                 failure = exc
@@ -90,6 +92,20 @@ class Cluster(Endpoint):
             for node in self.nodes:
                 node.wipe()
         raise failure
+
+    def _has_all_routes(self) -> bool:
+        """Two servers that dial each other at once can both drop the other's route, and dial again after a second.
+
+        The system account has a route of its own, so the cluster looks healthy meanwhile. But other accounts
+        lose requests, and the new route resets the peer's statistics.
+        """
+        for node in self.nodes:
+            size = max(node.monitor("/varz").get("cluster", {}).get("pool_size", 1), 1)
+            routes = node.monitor("/routez").get("routes", ())
+            pooled = Counter(one["remote_name"] for one in routes if not one.get("account"))
+            if any(pooled[other.name] < size for other in self.nodes if other is not node):
+                return False
+        return True
 
     def _places_on_all(self) -> bool:
         """Whether the meta leader has the statistics of all peers. Until then it calls them offline for placement.
