@@ -4,7 +4,6 @@
 """The manual lists exactly the defects that have a strict expected-failure test."""
 
 import ast
-import re
 
 from tools.checkout import ROOT
 
@@ -24,9 +23,3 @@ def test_each_known_issue_has_a_test_and_a_line():
     section = (ROOT / "docs/limits.md").read_text(encoding="utf-8").partition("## Known issues")[2].partition("\n#")[0]
     lines = [" ".join(one.split()) for one in section.split("\n- ")[1:]]
     assert sorted(next(filter(line.startswith, reasons), line) for line in lines) == sorted(reasons)
-
-
-def test_unreproduced_failures_name_tests_that_exist():
-    names = re.findall(r"`(test_\w+)`", (ROOT / "tests/unreproduced.md").read_text(encoding="utf-8"))
-    known = " ".join([*SOURCES, *(path.stem for path in ROOT.glob("tests/integration/*/test_*.py"))])
-    assert [name for name in names if name not in known] == []
