@@ -103,7 +103,8 @@ class Cluster(Endpoint):
             size = max(node.monitor("/varz").get("cluster", {}).get("pool_size", 1), 1)
             routes = node.monitor("/routez").get("routes", ())
             pooled = Counter(one["remote_name"] for one in routes if not one.get("account"))
-            if any(pooled[other.name] < size for other in self.nodes if other is not node):
+            peers = [one for one in self.nodes if one is not node and one.cluster_name == node.cluster_name]
+            if any(pooled[one.name] < size for one in peers):
                 return False
         return True
 

@@ -85,8 +85,12 @@ def page_of(block: Block) -> str:
 
 
 def of_page(page: str) -> list[Block]:
-    """The blocks of a page, without the loss of everything, and without the archive, which runs for an hour."""
-    return [one for one in SCRIPTS if page_of(one) == page and not re.search(r"\.(archive|cluster_loss) ", one.text)]
+    """The blocks of a page, without the loss of everything, and without the archive, which runs for an hour.
+
+    `precompile` writes to a directory of the system, so tools/ee.py runs it.
+    """
+    left_out = re.compile(r"\.(archive|cluster_loss) |\.precompile\b")
+    return [one for one in SCRIPTS if page_of(one) == page and not left_out.search(one.text)]
 
 
 def messages(place: Workplace, stream: str) -> int:
