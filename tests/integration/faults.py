@@ -9,9 +9,11 @@ import contextlib
 import hashlib
 import os
 import random
+import resource
+import signal
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +26,17 @@ from servers.proxy import SNAPSHOT, Proxy
 MIB = 1 << 20
 MARKER = "natsops.restore"
 api = oracle.ask
+
+
+def file_limit(size: int) -> Callable[[], None]:
+    """A `preexec` after which no file can grow beyond this size."""
+
+    def limit() -> None:
+        # Python ignores this signal too, but only once it has started.
+        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (size, size))
+
+    return limit
 
 
 def fill(endpoint: Endpoint, stream: str, size: int = 12 * MIB, *, message: int = 64 * 1024, **config: Any) -> None:

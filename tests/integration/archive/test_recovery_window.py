@@ -8,13 +8,13 @@ from __future__ import annotations
 import datetime
 import json
 import os
-import resource
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import range_ends
 from prometheus_client.parser import text_string_to_metric_families
 
 from integration import rounds
+from integration.faults import file_limit
 from integration.rounds import create_stream, publish
 from servers import oracle
 from servers.ansible import play, run_module
@@ -310,7 +310,7 @@ def test_verifying_the_window_needs_temporary_space_for_one_day(host):
     done = run_module(
         "jetstream_backup_info",
         {"path": host.path, "verify": "full", "set": "latest", "recovery_window": True},
-        preexec=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (12 << 20, 12 << 20)),
+        preexec=file_limit(12 << 20),
     )
     assert done.get("valid"), done
     assert done["checked"] > 4

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import resource
 import shutil
 import signal
 from collections.abc import Iterator
@@ -18,6 +17,7 @@ import pytest
 from integration.faults import (
     MIB,
     assert_valid,
+    file_limit,
     fill,
     free,
     hidden,
@@ -146,12 +146,8 @@ def test_link_cut(scene: Scene) -> None:
 @NEWEST
 @pytest.mark.parametrize("megabytes", [2, 0])
 def test_disk_full_by_limit(scene: Scene, megabytes: int) -> None:
-    def limit() -> None:
-        # With none at all it is the small files that find no room.
-        size = megabytes * MIB or 100
-        resource.setrlimit(resource.RLIMIT_FSIZE, (size, size))
-
-    result = run_module(BACKUP, scene.args(), preexec=limit)
+    # With none at all it is the small files that find no room.
+    result = run_module(BACKUP, scene.args(), preexec=file_limit(megabytes * MIB or 100))
     scene.assert_failed(result, "no_space", str(scene.path))
     scene.assert_next_run_clears()
 

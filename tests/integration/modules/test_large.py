@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import resource
 import shutil
 import time
 from collections import Counter
@@ -22,6 +21,7 @@ from bench.scale import add_history, fill
 from chaos.scenes import run
 from integration import rounds
 from integration.expect import fails
+from integration.faults import file_limit
 from integration.runbook import Runbooks
 from servers import PASSWORD, Server, ansible, oracle
 from servers.binaries import nats_server
@@ -123,7 +123,7 @@ def test_a_full_disk_does_not_lose_the_result(make_server: MakeServer, tmp_path:
         "jetstream_account_export",
         server.connection(),
         env={"NATSOPS_CACHE_PATH": str(cache)},
-        preexec=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (500_000, 500_000)),
+        preexec=file_limit(500_000),
     )
     assert (len(found["declared"]["streams"]), list(cache.iterdir())) == (12, [])
     assert rounds.warned(found, "result_not_saved")[0] in rounds.warnings(found)

@@ -5,11 +5,9 @@
 
 import base64
 import collections
-import functools
 import json
 import os
 import random
-import resource
 import subprocess
 import sys
 import time
@@ -22,6 +20,7 @@ from hypothesis import strategies as st
 
 from integration import rounds
 from integration.expect import backed_up, data_of, fails, flip, run_here, works
+from integration.faults import file_limit
 from integration.reading.kit import BUCKET, KINDS, Repository, exported
 from servers import Options, Server, bulk, oracle
 from servers.ansible import _environment, playbook_environment
@@ -380,7 +379,7 @@ def test_a_failure_leaves_the_old_file(make_repository, nats_cli, tmp_path):
         own.refuses("wrong_key", **options, identity_file=key)
     # Without a manifest, the damage shows only after the first lines are written.
     nats_cli.run(own.server, "backup", "stream", "S", tmp_path / "S", "--no-progress")
-    limited = functools.partial(resource.setrlimit, resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
+    limited = file_limit(1 << 20)
     fails(MODULE, {**options, "path": str(tmp_path / "S")}, "no_space", str(dest), preexec=limited)
     flip(data := data_of(tmp_path / "S"), data.stat().st_size - 5000)
     fails(MODULE, {**options, "path": str(tmp_path / "S")}, "backup_invalid", "Use another backup")
