@@ -36,6 +36,12 @@ def hosted(size=3, version="2.15.4"):
     return HostedCluster(Options(version=version, tags=kit.tags(size)), size=size)
 
 
+def kill_follower(cluster, node):
+    """A runbook refuses to act during an election, which can outlast its polling."""
+    kit.not_leader(cluster, node.name)
+    node.kill()
+
+
 def statuses(ran, step):
     return {one["object"]: one["status"] for one in ran.report["results"] if one["step"] == step}
 
@@ -106,7 +112,7 @@ def test_a_fence_that_cannot_work_is_named_before_and_after(apps, tmp_path):
     with hosted(4) as cluster:
         app, n2, runbooks = stocked(cluster, apps, "n2"), cluster.node("n2"), Runbooks(cluster, tmp_path)
         back_up(cluster, runbooks)
-        n2.kill()
+        kill_follower(cluster, n2)
         runbooks.hosts["n2"]["jetstream_service"] = "nats"
         planned = runbooks.run("node_loss", "--check", **LOST)
         assert re.search(r"n2 cannot be fenced.*service nats ", planned.output), planned.output
@@ -119,7 +125,7 @@ def test_a_fence_that_cannot_work_is_named_before_and_after(apps, tmp_path):
 def test_a_server_with_an_intact_disk_is_started(apps, tmp_path):
     with hosted(4) as cluster:
         app, n2 = stocked(cluster, apps, "n2"), cluster.node("n2")
-        n2.kill()
+        kill_follower(cluster, n2)
         done = Runbooks(cluster, tmp_path).run("node_loss", node_loss_server="n2", node_loss_confirm_dead="n2")
         assert (done.code, statuses(done, "start"), n2.service()) == (0, {"n2": "done"}, RUNNING), done.output
         assert app.lost("ONE") == []
@@ -155,7 +161,7 @@ def test_salvage_fetches_the_store(apps, tmp_path):
     with hosted(4, "2.12.15") as cluster:
         app, n2, fetched = stocked(cluster, apps, "n2"), cluster.node("n2"), tmp_path / "n2"
         runbooks = Runbooks(cluster, tmp_path, jetstream_server_binary=str(n2.program))
-        n2.kill()
+        kill_follower(cluster, n2)
         own = {"salvage_server": "n2", "salvage_store": str(fetched)}
         checked = runbooks.run("salvage", "--check", **own)
         steps = [(one["step"], one["object"]) for one in printed_rows(checked.output, "Plan")]
@@ -196,7 +202,7 @@ def test_an_untested_ansible_core_changes_only_a_proven_host(defect, tmp_path):
             file.write("TESTED = False\n")
         with (collection / "delegation.py").open("a") as file:
             file.write(MISLED.format(defect.format(other=n1.machine.variables)))
-        n2.kill()
+        kill_follower(cluster, n2)
         done = runbooks.run("node_loss", **LOST, node_loss_confirm_dead="n2")
         (fence,) = (one for one in done.report["results"] if one["step"] == "fence")
         assert (fence["status"], "untested" in fence["detail"]) == ("not stopped" if defect else "done", bool(defect))
