@@ -119,7 +119,7 @@ ci:
   - integration/restore/test_missing_messages.py::test_evicted_messages_of_a_v1_snapshot_do_not_return
   - integration/restore/test_small_messages.py::test_a_damaged_v1_record_does_not_take_its_neighbours_along[2.12.15]
   - integration/restore/test_jetstream_account_restore.py::test_a_cluster_subscribes_once_to_the_subjects_of_each_stream
-  - integration/restore/test_just_restored.py::test_a_consumer_that_the_cluster_takes_for_an_orphan_keeps_its_position[new-4]
+  - integration/restore/test_just_restored.py::test_a_consumer_that_the_cluster_takes_for_an_orphan_keeps_its_position[new-2-4]
   - integration/twin/test_sample.py::test_the_old_site_gets_a_complete_safety_backup[switchover-in-memory]
   - integration/tail/test_tracked_deletions.py::test_an_audit_finds_what_the_counts_hide[single-backups]
   - integration/cluster/test_changed_since_backup.py::test_every_kind_of_change_is_kept[recreates]

@@ -97,14 +97,17 @@ def test_a_seeded_mirror(tmp_path, version, backups):
         assert consumers_after_the_timer(sites.standby, "ORDERS") == []
 
 
-@pytest.mark.parametrize(("policy", "finished"), [("all", 4), ("new", 4), ("new", 0)])
-def test_a_consumer_that_the_cluster_takes_for_an_orphan_keeps_its_position(cluster, tmp_path, policy, finished):
+@pytest.mark.parametrize(
+    ("policy", "finished", "taken"), [("all", 4, 0), ("new", 4, 0), ("new", 0, 0), ("new", 2, 4), ("new", 0, 6)]
+)
+def test_a_consumer_that_the_cluster_takes_for_an_orphan_keeps_its_position(cluster, tmp_path, policy, finished, taken):
     """A plain client does what the server's checkForOrphans and its late requestConsumerAssignment do together."""
-    stream = f"ORPHAN_{policy}_{finished}"
+    stream = f"ORPHAN_{policy}_{finished}_{taken}"
     rounds.create_stream(cluster, stream)
     rounds.create_consumers(cluster, stream, ["worker"], deliver_policy=policy)
     rounds.publish(cluster, f"{stream}.a", *[b"job"] * 6)
     assert not finished or len(rounds.take(cluster, stream, "worker", finished)) == finished
+    assert not taken or len(rounds.take(cluster, stream, "worker", taken, ack=False)) == taken
     backed_up(cluster, stream, tmp_path / "backup")
     rounds.delete(cluster, [stream])
 

@@ -193,13 +193,13 @@ def _has_lost_state(record: ConsumerRecord, live: ConsumerInfo, first_seq: int) 
     An election of the meta leader delays the consumer's assignment by 5 s. A server that looks for orphans meanwhile,
     as it does 30 s after its start, deletes the consumer. The assignment then creates a new one.
     """
-    if not record.in_archive:
+    # A snapshot can lack the pending acknowledgements, so only the deliveries up to the ack floor are certain.
+    acknowledged = int(record.ack_floor["consumer_seq"])
+    if not record.in_archive or int(live.delivered.get("consumer_seq") or 0) >= max(acknowledged, 1):
         return False
-    deliveries = int(live.delivered.get("consumer_seq") or 0)
-    if deliveries or record.delivered["consumer_seq"]:
-        return deliveries < int(record.delivered["consumer_seq"])
-    is_ahead = int(live.delivered.get("stream_seq") or 0) > max(int(record.delivered["stream_seq"]), first_seq - 1)
-    return _forgets_start(record) and is_ahead and live.num_pending < record.num_pending
+    floor, at = (max(int(one.get("stream_seq") or 0), first_seq - 1) for one in (record.ack_floor, live.delivered))
+    skips = _forgets_start(record) and at > floor and live.num_pending < record.num_pending + record.num_ack_pending
+    return skips or bool(acknowledged and at < floor)
 
 
 def _without_raft_group(js: JetStream, stream: str, consumers: t.Iterable[ConsumerInfo]) -> list[Note]:
