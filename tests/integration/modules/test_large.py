@@ -28,6 +28,7 @@ from servers.binaries import nats_server
 from servers.fixtures import MakeServer
 
 
+@pytest.mark.slow  # which also keeps coverage.py out of the measured process
 def test_no_count_has_grown() -> None:
     assert counts.grown({"x": {"requests": 100}}, {"x": {"requests": 111}}) == [
         "x: 111 requests, and 100 were recorded"

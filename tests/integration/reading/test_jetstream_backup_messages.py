@@ -263,6 +263,7 @@ def peak_memory(options):
     return json.loads(result), int(peak) >> 10
 
 
+@pytest.mark.slow  # which also keeps coverage.py out of the measured process
 def test_memory_does_not_grow_with_messages_or_subjects(make_repository, tmp_path):
     own, peaks = make_repository(), []
     own.create("S")
