@@ -15,7 +15,7 @@ import pytest
 from chaos.driver import drive
 from integration import rounds
 from integration.faults import fill, publish
-from servers import oracle
+from servers import bulk, oracle
 from servers.ansible import run_module
 from servers.config import ENCRYPTION_KEY
 
@@ -196,7 +196,10 @@ def test_limits_remove_a_block_during_the_snapshot(make_server, tmp_path, versio
         if "STREAM.SNAPSHOT.answer" in point.name:
             snapshots.append(point)
             if len(snapshots) <= 4:
-                publish(server, "S", count, size, point.name)
+                # The server waits only 2 s for the paused module, so these messages are small.
+                bulk.publish(server, ["S.0"] * count)
+        elif "STREAM.SNAPSHOT#" in point.name and snapshots:
+            publish(server, "S", count, size, f"{len(snapshots)}")
         return ""
 
     options = {**server.connection(), "stream": "S", "path": str(tmp_path / "S")}
