@@ -5,8 +5,7 @@
 
 from __future__ import annotations
 
-import runpy
-import shutil
+import importlib.util
 import subprocess
 import sys
 import types
@@ -43,12 +42,12 @@ def test_the_recovery_time_includes_replication() -> None:
 
 @pytest.mark.parametrize("replicas", [1, 3, 5])
 @pytest.mark.parametrize("message_bytes", [100, 100_000])
-def test_a_drill_estimates_the_same_replication(replicas, message_bytes, tmp_path) -> None:
-    # Under ansible-test, Ansible's import hook makes runpy take any file of a collection for a directory.
-    calculator = runpy.run_path(shutil.copy(ROOT / "extensions/sizing/sizing.py", tmp_path))
-    given = calculator["parse"](
-        f"--gigabytes 1 --streams 1 --replicas {replicas} --message-bytes {message_bytes}".split()
-    )
+def test_a_drill_estimates_the_same_replication(replicas, message_bytes) -> None:
+    # Not runpy: under ansible-test, Ansible's import hook makes it take any file of a collection for a directory.
+    spec = importlib.util.spec_from_file_location("sizing", ROOT / "extensions/sizing/sizing.py")
+    calculator = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(calculator)
+    given = calculator.parse(f"--gigabytes 1 --streams 1 --replicas {replicas} --message-bytes {message_bytes}".split())
     backup = types.SimpleNamespace(config={"num_replicas": replicas})
     reading = types.SimpleNamespace(messages=10**9 // message_bytes, size=10**9)
-    assert Drill(backup, "identical", reading).replication_seconds == pytest.approx(calculator["recovery"](given)[1])
+    assert Drill(backup, "identical", reading).replication_seconds == pytest.approx(calculator.recovery(given)[1])
