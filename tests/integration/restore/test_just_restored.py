@@ -15,6 +15,7 @@ from integration import rounds
 from integration.expect import backed_up, run_here, works
 from integration.site import mirror_kit
 from servers import oracle, wait_for
+from servers.config import User
 from servers.sites import Sites
 
 pytestmark = pytest.mark.slow
@@ -97,18 +98,14 @@ def test_a_seeded_mirror(tmp_path, version, backups):
         assert consumers_after_the_timer(sites.standby, "ORDERS") == []
 
 
-@pytest.mark.parametrize(
-    ("policy", "finished", "taken"), [("all", 4, 0), ("new", 4, 0), ("new", 0, 0), ("new", 2, 4), ("new", 0, 6)]
-)
-def test_a_consumer_that_the_cluster_takes_for_an_orphan_keeps_its_position(cluster, tmp_path, policy, finished, taken):
+def restore_with_orphan_check(cluster, path, stream, policy, finished, taken, user="app"):
     """A plain client does what the server's checkForOrphans and its late requestConsumerAssignment do together."""
-    stream = f"ORPHAN_{policy}_{finished}_{taken}"
     rounds.create_stream(cluster, stream)
     rounds.create_consumers(cluster, stream, ["worker"], deliver_policy=policy)
     rounds.publish(cluster, f"{stream}.a", *[b"job"] * 6)
     assert not finished or len(rounds.take(cluster, stream, "worker", finished)) == finished
     assert not taken or len(rounds.take(cluster, stream, "worker", taken, ack=False)) == taken
-    backed_up(cluster, stream, tmp_path / "backup")
+    backed_up(cluster, stream, path)
     rounds.delete(cluster, [stream])
 
     def clean_up(point, _running):
@@ -118,6 +115,22 @@ def test_a_consumer_that_the_cluster_takes_for_an_orphan_keeps_its_position(clus
             rounds.create_consumers(cluster, stream, ["worker"], deliver_policy=policy)
         return ""
 
-    done = drive("stream_restore", {**cluster.connection(), "path": str(tmp_path / "backup")}, clean_up)
+    return drive("stream_restore", {**cluster.connection(user), "path": str(path)}, clean_up)
+
+
+@pytest.mark.parametrize(
+    ("policy", "finished", "taken"), [("all", 4, 0), ("new", 4, 0), ("new", 0, 0), ("new", 2, 4), ("new", 0, 6)]
+)
+def test_a_consumer_that_the_cluster_takes_for_an_orphan_keeps_its_position(cluster, tmp_path, policy, finished, taken):
+    stream = f"ORPHAN_{policy}_{finished}_{taken}"
+    done = restore_with_orphan_check(cluster, tmp_path / "backup", stream, policy, finished, taken)
     assert [sequence for sequence, _times in rounds.take(cluster, stream, "worker", 9)] == [*range(finished + 1, 7)]
     assert rounds.warned(done, "consumer_changed", cause="recreated", consumer="worker"), done["msg"]
+
+
+@pytest.mark.parametrize("policy", ["all", "new"])
+def test_a_lost_position_is_named_if_the_consumer_cannot_be_deleted(make_cluster, tmp_path, policy):
+    cluster = make_cluster(users=(User("narrow", permissions={"publish": {"deny": ["$JS.API.CONSUMER.DELETE.>"]}}),))
+    done = restore_with_orphan_check(cluster, tmp_path / "backup", "S", policy, 4, 0, user="narrow")
+    (warning,) = rounds.warned(done, "consumer_changed", cause="position_lost", consumer="worker")
+    assert "start sequence 5" in warning

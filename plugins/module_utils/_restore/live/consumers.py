@@ -152,15 +152,18 @@ async def finish_consumers(
     found = {consumer.name: consumer for consumer in listing.items}
     # After the transfer of an earlier run, a consumer can have made progress.
     created, is_new = [], stream in js.restored
+    warnings: list[Note] = []
     # A queue does not need the position, and can drop messages with a consumer.
     if is_new and js.clustered and not is_queue(info.config):
         for record in records:
             if record.name in found and _has_lost_state(record, found[record.name], first_seq):
-                with contextlib.suppress(PermissionDeniedError):
+                try:
                     await remove_consumer(js, stream, record.name)
                     del found[record.name]
+                except PermissionDeniedError:
+                    warnings.append(_position_lost(stream, record))
     absent = [record for record in records if record.name not in found]
-    warnings = [
+    warnings += [
         Note("consumer_changed", f"stream {stream}: {line}.", cause="differs", stream=stream, consumer=record.name)
         for record in records
         if record.name in found
@@ -200,6 +203,15 @@ def _has_lost_state(record: ConsumerRecord, live: ConsumerInfo, first_seq: int) 
     floor, at = (max(int(one.get("stream_seq") or 0), first_seq - 1) for one in (record.ack_floor, live.delivered))
     skips = _forgets_start(record) and at > floor and live.num_pending < record.num_pending + record.num_ack_pending
     return skips or bool(acknowledged and at < floor)
+
+
+def _position_lost(stream: str, record: ConsumerRecord) -> Note:
+    text = (
+        f"consumer {stream} > {record.name} was restored, but the cluster has lost its position, so it can skip or "
+        "repeat messages. This user has no permission to delete it. Before its application starts, recreate it with "
+        f"start sequence {int(record.ack_floor['stream_seq']) + 1}."
+    )
+    return Note("consumer_changed", text, cause="position_lost", stream=stream, consumer=record.name)
 
 
 def _without_raft_group(js: JetStream, stream: str, consumers: t.Iterable[ConsumerInfo]) -> list[Note]:
