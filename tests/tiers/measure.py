@@ -43,8 +43,9 @@ def cpu_seconds():
 
 
 def add_arcs(arcs, data):
-    for path in data.measured_files():
-        arcs[f"plugins/{path.rpartition('/plugins/')[2]}"].update(data.arcs(path) or ())
+    with data._connect():  # or each call opens the database again
+        for path in data.measured_files():
+            arcs[f"plugins/{path.rpartition('/plugins/')[2]}"].update(data.arcs(path) or ())
 
 
 class Recorder:

@@ -78,8 +78,10 @@ def share_controller_work(directory: str) -> None:
 
 def share_coverage_work() -> None:
     """To measure branches, coverage.py tokenizes each source file in each process."""
-    from coverage import sysmon
+    from coverage import collector, sysmon
 
+    # It also notes its caller's stack, for an error message. That inspects all modules, and so loads the lazy ones.
+    vars(collector).update(short_stack=str)
     tokenize = sysmon.compute_multiline_map
 
     def statements(path: str) -> Any:
