@@ -756,6 +756,8 @@ releases:
         - Progress shows the remaining time only after the transfer rate has settled.
         - Restore - a replicated queue, and a queue at a point in time, keep jobs
           that had reached ``max_deliver`` before a partial purge.
+        - Restore - an older standalone server was reported as too full if a snapshot
+          exceeded the unreserved part of the account's quota.
         - Restore - before nats-server 2.12.9, refuse to restore a lost stream if
           that would destroy newer messages in its R1 mirror.
         - Restore - if a failed merge could not record its rollback, the next run

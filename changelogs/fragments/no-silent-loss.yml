@@ -30,3 +30,6 @@ bugfixes:
   - >-
     Restore - if the meta leader changed during a restore to a server that had just started, a consumer could lose its
     position, and repeat or skip messages.
+  - >-
+    Restore - an older standalone server was reported as too full if a snapshot exceeded the unreserved part of the
+    account's quota.

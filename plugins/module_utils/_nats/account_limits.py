@@ -232,16 +232,19 @@ class Allowance:
         wanted = kept * (1 if self._tiers else replicas_of(before)) + self._counted(self._config, size - kept)
         return self._beside_others(wanted, Need(None, 0))
 
+    def unreserved(self) -> int | None:
+        """Return the bytes of the quota that other streams have not reserved, or `None` if there is no quota."""
+        if not self.is_limited:
+            return None
+        same_kind = (one.config for one in self._others if in_memory(one.config) == self._memory)
+        return self._number(f"max_{self.kind}") - sum(self._counted(one, reserved_by(one)) for one in same_kind)
+
     def _beside_others(self, wanted: int, need: Need) -> Refusal | None:
-        limit = self._number(f"max_{self.kind}")
-        if limit < 0:
+        free = self.unreserved()
+        if free is None or wanted <= free:
             return None
-        same_kind = (one for one in self._others if in_memory(one.config) == self._memory)
-        reserved = sum(self._counted(one.config, reserved_by(one.config)) for one in same_kind)
-        if reserved + wanted <= limit:
-            return None
-        refusal = self._full(f"{limit - reserved} of {limit} bytes unreserved", wanted)
-        return for_snapshot(refusal, f"the limit by {reserved + wanted - limit} bytes") if need.format else refusal
+        refusal = self._full(f"{free} of {self._number(f'max_{self.kind}')} bytes unreserved", wanted)
+        return for_snapshot(refusal, f"the limit by {wanted - free} bytes") if need.format else refusal
 
     def _of_use(self, need: Need) -> Refusal | None:
         """Refuse an archive that needs more than the unused bytes. Servers check that for V2 archives only."""

@@ -27,6 +27,8 @@ RETURN = {
     "reserved-account": Case(OLD, "account", saved=0.02, live=0.02, rest=1),
     "max_bytes_required": Case(OLD, "account", max_bytes_required=True, saved=0.4, live=0.4, rest=1),
     "full-account": Case(("2.10.29",), "account", share=1, max_streams=True),
+    "snapshot-above-the-quota": Case(("2.10.29",), "account", share=1, reserves=False),
+    "snapshot-above-the-tier": Case(("2.11.17",), "tiers", ((1, 1),), share=1, reserves=False, operation="create"),
     "reserved-server": Case(("2.10.29",), saved=0.4, live=0.9, rest=1, breaks=True),
     "overrun-server": Case(NEW, reserves=False, neighbour="stores elsewhere", rest=1, breaks=True),
 }

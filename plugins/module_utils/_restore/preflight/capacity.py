@@ -191,7 +191,11 @@ class Capacity:
     async def _servers_take(self, way: Requests) -> bool | None:
         if way.peak <= self._proven:
             return True
-        config, more = way.final, self._more(way)
+        config, more, target = way.final, self._more(way), self._target
+        if is_single(self._js):
+            # The question is a reservation. The account's quota would refuse a larger one with the server's error.
+            most = Allowance(config, target.account, target.streams.items, self._js.line, {}).unreserved()
+            more = more if most is None else min(more, most)
         key = config.get("storage"), more
         if key not in self._answers:
             existing = self._existing
