@@ -171,7 +171,9 @@ def _serve(connection: socket.socket) -> str:
             while os.waitpid(-1, os.WNOHANG)[0]:
                 pass
         if COVERAGE in request["environment"] and "coverage" not in sys.modules:
-            importlib.import_module("sitecustomize").share_coverage_work()
+            importlib.import_module("coverage")
+            # A test with a PYTHONPATH of its own lacks that file.
+            getattr(sys.modules.get("sitecustomize"), "share_coverage_work", lambda: None)()
         # Where the import fails, an interpreter of its own shows why.
         if _can_import(request["name"]) and not os.fork():
             _run(request, streams)
